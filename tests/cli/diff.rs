@@ -116,9 +116,13 @@ fn a_shorter_lease_is_one_table_of_read_modes() {
     let text = String::from_utf8(output.stdout).unwrap();
     let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(
-        words.contains("100 100 reads 0 99 - ReadIndex, lease expired 100 1 - lease read"),
+        words.contains("100 1 - lease read 0 ns -> 0 ns 0 ns -> 0 ns 0 99 - ReadIndex, lease expired none -> 230 µs"),
         "{text}"
     );
     assert!(words.contains("- quorum wait") && !text.contains('%'), "{text}");
-    assert!(text.lines().count() <= 24, "{text}");
+    assert!(
+        words.contains("99 of the 100 reads that could use the lease found it expired"),
+        "{text}"
+    );
+    assert!(text.lines().count() <= 28, "{text}");
 }

@@ -67,7 +67,9 @@ fn assert_complete(shown: &TraceSet) -> usize {
 
         let is_slow = *read.attribute("slow").unwrap() == model::Value::Bool(true);
         if is_slow || read.has_failed() {
-            assert!(read.text("cause").is_some(), "{} {}", read.name, read.trace_id);
+            // One in the ordinary tail has only its own verdict, and no label of the report.
+            let label = read.text("cause").or(read.text("raftlens.label"));
+            assert!(label.is_some(), "{} {}", read.name, read.trace_id);
         }
     }
     long

@@ -51,8 +51,8 @@ fn a_client_that_keeps_a_former_leader_is_a_fault_of_its_own() {
         "isolate n1; repeat 10ms for 400ms read n1 k; heal; repeat 10ms for 3s read n1 k";
     let run = Run::new(&script("", commands));
 
-    assert_eq!(labels(&run), ["stale_leader", "partition"]);
-    assert!(run.findings[1].affected <= 40 + 15, "{}", run.headlines());
+    assert_eq!(labels(&run), ["partition", "stale_leader"]);
+    assert!(run.findings[0].affected <= 40 + 15, "{}", run.headlines());
 }
 
 #[test]

@@ -200,10 +200,11 @@ fn check_all_reads(rows: &[Row], reads: &Reads<'_>, name: &str) {
 }
 
 /// Checks the two columns of means. A read that failed records no waits, so only its total is known.
-fn check_finding(rows: &[Row], reads: &Reads<'_>, finding: &Finding, name: &str) {
+fn check_finding(rows: &[Row], reads: &Reads<'_>, finding: &Finding, all: &[Finding], name: &str) {
     assert!(rows.iter().any(|row| row.is_finding), "{name}");
-    let (own, others): (Vec<&Span>, Vec<&Span>) =
+    let (own, mut others): (Vec<&Span>, Vec<&Span>) =
         reads.roots.iter().partition(|root| finding.requests.contains(&root.trace_id));
+    others.retain(|root| all.iter().all(|other| !other.requests.contains(&root.trace_id)));
     let svg_sum = |column: usize, is_wanted: &dyn Fn(&Row) -> bool| -> f64 {
         let figures =
             rows[1..].iter().filter(|row| is_wanted(row)).filter_map(|row| row.figures.get(column));
@@ -216,7 +217,6 @@ fn check_finding(rows: &[Row], reads: &Reads<'_>, finding: &Finding, name: &str)
         };
         let total_ns = mean(&|root| root.duration_ns() as f64);
         assert_close(nanoseconds(&rows[0].figures[column]), total_ns, name);
-        assert_close(svg_sum(column, &|_| true), total_ns, name);
 
         let is_complete = |root: &&Span| {
             let has_stages = root.attribute("wait.mailbox_ns").is_none()
@@ -225,7 +225,15 @@ fn check_finding(rows: &[Row], reads: &Reads<'_>, finding: &Finding, name: &str)
         };
         for (key, titles) in WAITS.iter().filter(|_| group.iter().all(is_complete)) {
             let drawn_ns = svg_sum(column, &|row| titles.contains(&&*row.title));
-            assert_close(drawn_ns, mean(&|root| wait_ns(root, key)), &format!("{name}: {key}"));
+            let (of_all_ns, name) = (mean(&|root| wait_ns(root, key)), format!("{name}: {key}"));
+
+            // A mean is over the reads that passed its row, and a wait with several rows has one for each.
+            let passed = group.iter().filter(|root| root.attribute(key).is_some()).count();
+            if titles.len() == 1 && passed > 0 {
+                assert_close(drawn_ns, of_all_ns * group.len() as f64 / passed as f64, &name);
+            } else {
+                assert!(drawn_ns >= of_all_ns * (1.0 - TOLERANCE) - 1.0, "{name}: {drawn_ns}");
+            }
         }
     }
 }
@@ -247,7 +255,7 @@ fn check_maps(seeds: Range<u64>) {
             let name = format!("seed {seed}, finding {number}");
             let graph = map(&analysis, &traces, std::slice::from_ref(finding));
             let rows = check_line(&graph, &reads, &name);
-            check_finding(&rows, &reads, finding, &name);
+            check_finding(&rows, &reads, finding, &analysis.report().findings, &name);
 
             findings += 1;
             with_failures += u64::from(rows.iter().any(|row| row.is_exit()));

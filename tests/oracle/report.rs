@@ -4,9 +4,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
+use raftlens_core::ReadMode;
 use raftlens_core::sim::AskRead;
+use raftlens_tracer::analysis::{Analysis, Options, Retain};
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::internal::model::duration::parse_duration;
+use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
+use raftlens_tracer::model::{Status, TraceSet, Value};
+use raftlens_viz::page::Page;
 
 use crate::run::{HARMED_NS, Issued, Truth, operations, record};
 use crate::scenario::Scenario;
@@ -124,6 +129,86 @@ fn check_table(report: &str, flat: &str) -> Checked {
     same("failures of the rows", sum("failed"), failed)
 }
 
+/// Returns the row of a read in the table of read modes, without the reason of a ReadIndex.
+fn mode_of(read: &Issued) -> &'static str {
+    match read.mode {
+        _ if read.has_failed => "failed",
+        None => "unfinished",
+        Some(ReadMode::LeaseLocal | ReadMode::LeaseShared | ReadMode::ReadLocal) => "lease read",
+        Some(ReadMode::ReplicaLease | ReadMode::ReplicaQuorum) => "follower read",
+        Some(_) if read.kind == Some(AskRead::Quorum) => "ReadIndex on request",
+        Some(_) => "ReadIndex",
+    }
+}
+
+/// Checks the counts in the table of read modes, and the percentiles of each mode that has one row.
+fn check_read_modes(truth: &Truth, report: &str) -> Checked {
+    let lines = report.lines().skip_while(|line| !line.ends_with("  read mode")).skip(1);
+    let mut printed: BTreeMap<&str, Vec<Vec<&str>>> = BTreeMap::new();
+    for line in lines.take_while(|line| !line.is_empty()) {
+        let cells = Vec::from_iter(line.split("  ").map(str::trim).filter(|it| !it.is_empty()));
+        let name = cells[3].split(',').next().unwrap();
+        printed.entry(name).or_default().push(cells);
+    }
+
+    let mut listed = 0;
+    let reads = || truth.requests.values().filter(|request| request.is_read);
+    for (name, rows) in printed {
+        let own = || reads().filter(|read| mode_of(read) == name);
+        let count: usize = rows.iter().map(|cells| cells[0].parse::<usize>().unwrap()).sum();
+        same(name, count, own().count())?;
+        listed += count;
+
+        if let [cells] = &rows[..] {
+            for (cell, quantile) in [(cells[1], 0.5), (cells[2], 0.99)] {
+                near(name, duration_ns(cell).unwrap(), quantile_ns(own(), quantile).unwrap())?;
+            }
+        }
+    }
+    same("reads in the table of read modes", listed, reads().count())
+}
+
+/// Checks that the Jaeger export and the page mark the true numbers of slow and failed requests, and that
+/// a search for the label of a finding finds its requests.
+fn check_viewers(truth: &Truth, traces: &TraceSet) -> Checked {
+    let slow = truth.requests.values().filter(|request| is_slow(truth, request)).count();
+    let failed = truth.requests.values().filter(|request| request.has_failed).count();
+
+    let mut options = Options::default();
+    options.retain = Retain::Requests;
+    let analysis = Analysis::from_traces(traces.clone(), &options);
+    let export = JaegerExport::new(traces, &analysis).without_background().traces;
+    let roots =
+        || export.spans.iter().filter(|span| ["async_snapshot", "write"].contains(&&*span.name));
+    let tagged = |key: &str, value: Value| {
+        roots().filter(|root| root.attribute(key) == Some(&value)).count()
+    };
+    same("slow in Jaeger", tagged("slow", Value::Bool(true)), slow)?;
+    let errors = roots().filter(|root| matches!(root.status, Status::Error(_)));
+    same("failed in Jaeger", errors.count(), failed)?;
+
+    let mut by_label: BTreeMap<&str, usize> = BTreeMap::new();
+    for finding in &analysis.report().findings {
+        *by_label.entry(finding.label).or_default() += finding.impact.affected as usize;
+    }
+    for (label, affected) in by_label {
+        same(label, tagged("cause", Value::Str(label.into())), affected)?;
+    }
+
+    let modes = serde_json::json!(analysis.report().budgets[0].read_modes);
+    let mut page = Page::new("run");
+    page.show(analysis);
+    let overview: serde_json::Value = serde_json::from_str(&page.overview()).unwrap();
+    let marked = |column: &str| {
+        overview["rows"][column].as_array().unwrap().iter().filter(|it| **it == 1).count()
+    };
+    same("slow on the page", marked("slow"), slow)?;
+    same("failed on the page", marked("failed"), failed)?;
+
+    let shown = &overview["budgets"][0]["read_modes"];
+    if *shown == modes { Ok(()) } else { Err(format!("the page has the read modes {shown}")) }
+}
+
 /// Checks the latency of one read, and that its waits add up to it.
 fn check_explanation(read: &Issued, report: &str) -> Checked {
     let first_line = report.split("\n\n").next().unwrap_or_default();
@@ -170,6 +255,8 @@ fn check(script: &str) -> Result<bool, String> {
     let report = raftlens(&["slow", "run.pb"], directory.path());
     let flat = Vec::from_iter(report.split_whitespace()).join(" ");
     let checked = check_counts(&truth, &flat).and_then(|()| check_table(&report, &flat));
+    let checked = checked.and_then(|()| check_read_modes(&truth, &report));
+    let checked = checked.and_then(|()| check_viewers(&truth, &traces));
     checked.map_err(|error| format!("{error}\n{report}"))?;
 
     let traces = BTreeMap::from_iter(operations.into_iter().map(|(id, op)| (op, id)));

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use raftlens_core::Tracer;
 use raftlens_core::sim::script::play_with;
 use raftlens_core::sim::{
     AskRead, Asked, CallRecord, NodeEvent, OpId, OpResult, ReadQuorum, Watch,
 };
+use raftlens_core::{ReadMode, Tracer};
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Population, Retain};
 use raftlens_tracer::internal::show::incident::Incident;
 use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
@@ -69,6 +69,8 @@ pub(crate) struct Issued {
     /// Whether the client's wait ends with the store's response.
     pub(crate) is_timed: bool,
     pub(crate) has_failed: bool,
+    /// How it was served, if it was a successful read.
+    pub(crate) mode: Option<ReadMode>,
 }
 
 impl Truth {
@@ -123,10 +125,12 @@ impl Truth {
                 truth.harmed.insert(op);
             }
 
+            let mode =
+                if let OpResult::Value { mode, .. } = operation.result { Some(mode) } else { None };
             let (store, region) = (operation.node, operation.region);
             truth.requests.insert(
                 op,
-                Issued { period_ns, store, region, is_read, kind, is_timed, has_failed },
+                Issued { period_ns, store, region, is_read, kind, is_timed, has_failed, mode },
             );
         }
         (truth, at_end())

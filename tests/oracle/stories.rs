@@ -26,7 +26,9 @@ pub(crate) fn first(world: &str, commands: &str) -> Finding {
 fn the_chain_leads_from_the_fsync_through_the_election_to_the_failed_reads() {
     let run = Run::new(&script("", HUNG_DISK));
     let failed = run.truth.counts.failed;
-    let chain = format!("fsync of 600 ms on store 1, then an election, then {failed} failed reads");
+    let chain = format!(
+        "WAL write and fsync of 600 ms on store 1, then an election, then {failed} failed reads"
+    );
     assert_eq!(run.findings[0].chain_line(), Some(&*chain));
     assert!(run.findings[0].help[0].contains("fsync"));
 }
@@ -140,7 +142,10 @@ fn a_missing_kind_of_fact_never_leads_to_another_fault() {
 fn a_voter_that_was_already_silent_is_named() {
     let finding =
         first("", "crash n3; run 200ms; isolate n2; repeat 10ms for 400ms read n1 k quorum");
-    assert_eq!(finding.remarks(), ["the quorum also waited for store 3"]);
+    assert_eq!(
+        finding.remarks(),
+        ["the quorum also waited for store 3", "store 3 was down or cut off meanwhile"]
+    );
 }
 
 #[test]

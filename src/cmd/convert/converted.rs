@@ -1,5 +1,6 @@
 //! Counts what `convert` writes, what the format loses of it, and what a viewer will not show.
 
+use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::internal::analysis::inputs::TraceIds;
 use raftlens_tracer::internal::format::{self, Detail, Loss, Losses};
 use raftlens_tracer::internal::show::document::figures;
@@ -22,6 +23,8 @@ pub(crate) struct Converted {
     pub(crate) waited_with: usize,
     /// The normal requests that are included for comparison.
     pub(crate) typical: Vec<TraceId>,
+    /// The example of the first finding, if it is included.
+    pub(super) example: Option<TraceId>,
     /// The numbers of reads and of other requests in the Jaeger export, if that is used.
     in_view: Option<(usize, usize)>,
     /// Problems that keep a trace viewer from showing spans.
@@ -32,6 +35,13 @@ pub(crate) struct Converted {
 }
 
 impl Converted {
+    /// Remembers the example of the first finding, unless the `selected` traces lack it.
+    pub(super) fn set_example(&mut self, analysis: &Analysis, selected: Option<&TraceIds>) {
+        let first = analysis.report().first_finding();
+        let example = first.and_then(|finding| finding.examples.first());
+        self.example = example.copied().filter(|id| selected.is_none_or(|all| all.contains(id)));
+    }
+
     /// Counts complete traces, and returns the spans to write: those of their `view`, if it has any request.
     pub(super) fn add(
         &mut self,
@@ -82,6 +92,13 @@ impl Converted {
             let first = self.shift.map_or(*first, |shift| shift.trace_id(*first));
             let requests = figures::count(self.typical.len(), "typical request");
             note!("kept {requests} to compare with, such as {first}");
+        }
+        // A report has the recorded ID, which Jaeger does not know.
+        if let Some((example, shift)) = self.example.zip(self.shift) {
+            note!(
+                "in Jaeger, the example of the first finding is trace {}",
+                shift.trace_id(example)
+            );
         }
         for fault in Fault::ALL {
             let mut found = self.unshown.iter().filter(|problem| problem.fault == fault);

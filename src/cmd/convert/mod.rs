@@ -300,6 +300,9 @@ fn convert(
         bail!("{}", selection::why_empty(&selection, &traces));
     }
     converted.waited_with = selected.waited_with;
+    if let Some(analysis) = &analysis {
+        converted.set_example(analysis, Some(&selected.traces));
+    }
 
     let exported = traces.spans.iter().filter(|span| selected.traces.contains(&span.trace_id));
     let end_ns = exported.map(|span| span.end_ns).max().unwrap_or_default();

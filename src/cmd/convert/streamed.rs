@@ -71,6 +71,7 @@ pub(super) fn export(
     converted.shift = shift;
 
     let traces = selected.as_ref().map(|selected| &selected.traces);
+    converted.set_example(analysis, traces);
     let mut annotator =
         selected.as_ref().map(|slow| selection.annotator(slow, analysis, redaction::selected()));
     let mut convert = |mut chunk: TraceSet| {

@@ -18,6 +18,7 @@ use raftlens_tracer::internal::show::document::Align::{Left, Right};
 use raftlens_tracer::internal::show::document::figures::{self, duration};
 use raftlens_tracer::internal::show::document::{Document, Table};
 use raftlens_tracer::internal::show::text::findings;
+use raftlens_tracer::internal::show::text::read_modes;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_viz::internal::Previous;
 use raftlens_viz::internal::diff::{ChangeKind, DiffChange, Difference, diff};
@@ -241,7 +242,11 @@ fn as_text(args: &DiffArgs, difference: &Difference, compared: &Compared<'_>) ->
             document.paragraph("There is no new cause of slow or failed requests.");
         }
     }
-    document.blank().table(two_runs::table(&compared.populations, is_verbose)).blank();
+    document.blank().table(two_runs::table(&compared.populations, is_verbose));
+    for runs in &compared.populations {
+        read_modes::add_compared(&mut document, &runs.read_modes, runs.lease_misses.as_ref());
+    }
+    document.blank();
 
     if let Some(id) = first.and_then(|first| first.examples.first()) {
         document.example("example", *id);

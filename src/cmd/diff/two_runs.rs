@@ -1,4 +1,4 @@
-//! Compares two runs in one table: how many requests took each path, and where their time went.
+//! Compares two runs in one table: their counts, their latencies, and where their time went.
 
 use raftlens_tracer::analysis::Population;
 use raftlens_tracer::internal::analysis::figures::{Pair, TwoRuns};
@@ -33,14 +33,7 @@ pub(super) fn table(populations: &[TwoRuns], is_verbose: bool) -> Table {
         let number = |value: u64| value.to_string();
 
         add(&mut table, runs.requests.map(number), &format!("{noun}s"));
-        if is_divided && runs.population == Population::Reads {
-            add_parts(
-                &mut table,
-                &runs.paths[..limit.min(runs.paths.len())],
-                runs.requests,
-                number,
-            );
-        } else if is_divided {
+        if is_divided && runs.population != Population::Reads {
             // A request waits for several operations, so these are no parts of a total.
             for path in runs.paths.iter().filter(|path| is_rerouted(path, runs)).take(limit) {
                 add(
@@ -65,7 +58,7 @@ pub(super) fn table(populations: &[TwoRuns], is_verbose: bool) -> Table {
             let shown = runs.steps.iter().take(limit).take_while(has_changed).count();
 
             add(&mut table, runs.mean_ns.map(duration), &format!("average {noun}"));
-            add_parts(&mut table, &runs.steps[..shown], runs.mean_ns, duration);
+            add_parts(&mut table, &runs.steps[..shown], runs.mean_ns);
         }
     }
     table
@@ -79,17 +72,17 @@ fn is_rerouted(path: &Pair, runs: &TwoRuns) -> bool {
 }
 
 /// Adds parts of a total, and then their rest.
-fn add_parts(table: &mut Table, parts: &[Pair], total: [u64; 2], write: fn(u64) -> String) {
+fn add_parts(table: &mut Table, parts: &[Pair], total: [u64; 2]) {
     let mut rest = total;
     for Pair { name, values, .. } in parts {
-        add(table, values.map(write), &format!("- {name}"));
+        add(table, values.map(duration), &format!("- {name}"));
         rest = [0, 1].map(|run| rest[run].saturating_sub(values[run]));
     }
 
     // Each mean is rounded down to a nanosecond.
     let is_rounding = |run: usize| rest[run] <= total[run] / 1000;
     if !(parts.is_empty() || is_rounding(0) && is_rounding(1)) {
-        add(table, rest.map(write), "- all others");
+        add(table, rest.map(duration), "- all others");
     }
 }
 

@@ -106,7 +106,8 @@ fn check_reads(sandbox: &Sandbox, traces: &TraceSet) {
     let (writes, reads): (Vec<_>, Vec<_>) = flagged.partition(|it| it.name.starts_with("write"));
     for read in &reads {
         let cause = expected.get(&read.trace_id.to_string());
-        assert_eq!(read.text("cause"), cause.map(String::as_str), "{}", read.trace_id);
+        let own = read.text("raftlens.label").or(read.text("cause"));
+        assert_eq!(own, cause.map(String::as_str), "{}", read.trace_id);
     }
     assert!(reads.len() as u64 >= report["budgets"][0]["slow"].as_u64().unwrap());
     assert!(writes.len() as u64 >= report["budgets"][1]["slow"].as_u64().unwrap_or(0));

@@ -45,7 +45,7 @@ mod tuning;
 pub use analysis::{
     Analysis, Basis, Budget, BudgetRow, Cause, CauseRow, CauseTable, Change, Class, Component,
     ComponentPart, Confidence, Counts, Estimate, Explanation, Filter, Finding, Gap, GapKind, Input,
-    InputError, LongestRequest, Moment, Novelty, OperationLatency, Options, Pattern, Place,
-    Population, Predicate, ReasonKind, Report, Request, RequestRate, Retain, Section, ShareOf,
-    SpanMapping, StepOperations, Test, Unit, WaitState, analyze,
+    InputError, LeaseMisses, LongestRequest, Moment, Novelty, OperationLatency, Options, Pattern,
+    Place, Population, Predicate, ReadModeRow, ReasonKind, Report, Request, RequestRate, Retain,
+    Section, ShareOf, SpanMapping, StepOperations, Test, Unit, WaitState, analyze,
 };

@@ -13,16 +13,16 @@ use foldhash::fast::RandomState;
 
 use super::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value, find};
 
-/// Attribute of a displayed read: the label of its cause. [`DETAIL`] holds the description.
+/// Attribute of a displayed read: the label of its finding. [`DETAIL`] holds the description.
 pub const CAUSE: &str = "cause";
 pub const DETAIL: &str = "cause.detail";
-/// Attribute: a more specific label than [`CAUSE`], such as `partition` for `quorum_network`.
+/// Attribute: the label of the read's own verdict, if [`CAUSE`] has another or none.
 pub const LABEL: &str = "raftlens.label";
 /// Attribute: the places at fault, as a JSON array.
 pub const AT_FAULT: &str = "cause.at_fault";
 /// Prefix of the numbered attributes that hold the evidence.
 pub const EVIDENCE: &str = "cause.evidence.";
-/// Attribute: whether the read was slow compared with reads of its kind.
+/// Attribute: whether the report counts the read as slow, which a failed one is not.
 pub const IS_SLOW: &str = "slow";
 
 /// The resource attribute that holds the verdicts.

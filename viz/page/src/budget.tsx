@@ -33,6 +33,9 @@ export function Budgets({ budgets }: { budgets: Budget[] }) {
           ))}
         </tbody>
       </table>
+      {budgets.map((budget) => (
+        <ReadModes key={budget.population} budget={budget} />
+      ))}
       <h2>
         Where the time goes <small>per request</small>
       </h2>
@@ -40,6 +43,40 @@ export function Budgets({ budgets }: { budgets: Budget[] }) {
         <Components key={budget.population} budget={budget} among={budgets.length} />
       ))}
     </section>
+  );
+}
+
+function ReadModes({ budget: { read_modes, lease_misses } }: { budget: Budget }) {
+  if (read_modes === undefined) return null;
+  return (
+    <>
+      <h2>Read modes</h2>
+      <table>
+        <thead>
+          <tr>
+            <td />
+            <th scope="col">n</th>
+            <th scope="col">p50</th>
+            <th scope="col">p99</th>
+          </tr>
+        </thead>
+        <tbody>
+          {read_modes.map(({ name, reads, p50_ns, p99_ns }) => (
+            <tr key={name}>
+              <th scope="row">{plain(name, 80)}</th>
+              <td>{count(reads)}</td>
+              <td>{duration(p50_ns)}</td>
+              <td>{duration(p99_ns)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {lease_misses && (
+        <p>
+          {lease_misses.reason}. To avoid that, {lease_misses.help}.
+        </p>
+      )}
+    </>
   );
 }
 

@@ -337,6 +337,9 @@ export interface Budget {
   /** The time of all requests, and its components, the most important first. */
   time_ns: number;
   rows: { name: string; time_ns: number; findings: number[] }[];
+  /** How the reads were served, and why most missed the lease, if they did. */
+  read_modes?: { name: string; reads: number; p50_ns: number; p99_ns: number }[];
+  lease_misses?: { reason: string; help: string };
 }
 
 /** The incident timeline of a finding, as `raftlens slow -o` draws it. Positions are in pixels. */

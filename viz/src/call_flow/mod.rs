@@ -158,14 +158,15 @@ pub fn call_flow(analysis: &Analysis) -> Result<String, CallFlowError> {
 /// Returns the waits of the read or write at a span, if that is a request.
 pub(crate) type Waits<'a> = &'a dyn Fn(&Assembly<'_>, usize) -> Option<Attribution>;
 
-/// Whether a span is a request that the analysis gave no cause. The trace of a finding may have those too.
-pub(crate) type IsNormal<'a> = &'a dyn Fn(&Span) -> bool;
+/// Whether a span is a request outside all findings; `None` if the analysis does not have it. The trace of a
+/// finding may have such requests too.
+pub(crate) type IsNormal<'a> = &'a dyn Fn(&Span) -> Option<bool>;
 
 /// For spans without an analysis, or a picture without a finding.
-pub(crate) const UNJUDGED: IsNormal<'static> = &|_| false;
+pub(crate) const UNJUDGED: IsNormal<'static> = &|_| None;
 
-pub(crate) fn is_normal(analysis: &Analysis, span: &Span) -> bool {
-    analysis.request(span).is_some_and(|request| request.explanation().is_none())
+pub(crate) fn is_normal(analysis: &Analysis, span: &Span) -> Option<bool> {
+    analysis.request(span).map(|request| request.explanation().is_none() || request.is_tail())
 }
 
 /// Looks the waits up in an analysis.
@@ -302,7 +303,7 @@ fn slows_only_writes(
     let has_any = |are_writes| {
         let requests = store_requests(traces, scope, are_writes);
         let mut roots = requests.iter().map(|at| &traces.spans[*at]);
-        roots.any(|root| affected.contains(&root.trace_id) && !is_normal(root))
+        roots.any(|root| affected.contains(&root.trace_id) && is_normal(root) != Some(true))
     };
     finding.is_on_store() && !has_any(false) && has_any(true)
 }

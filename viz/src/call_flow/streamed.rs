@@ -16,7 +16,7 @@ use super::program::finished;
 use super::read_calls::Reads;
 use super::read_map::ReadMap;
 use super::{
-    CallFlow, CallFlowError, CallFlowOptions, ProgramFlow, UNJUDGED, draws_reads, retained_waits,
+    CallFlow, CallFlowError, CallFlowOptions, ProgramFlow, draws_reads, is_normal, retained_waits,
     store_requests,
 };
 
@@ -88,7 +88,7 @@ fn of_reads(
             });
         } else {
             let reads = Vec::from_iter(roots.iter().filter_map(|root| waits(&assembly, *root)));
-            map.add(&assembly, &reads, UNJUDGED);
+            map.add(&assembly, &reads, &|span| is_normal(analysis, span));
         }
         ControlFlow::Continue(())
     })?;

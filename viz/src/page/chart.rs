@@ -73,7 +73,7 @@ fn call_flow(page: &Content, expand: &str) -> Option<FlowGraph> {
     let waits = |assembly: &Assembly<'_>, root: usize| {
         batches().find_map(|batch| batch.analysis.request(&traces.spans[root])?.waits_in(assembly))
     };
-    let is_normal = |span: &Span| batches().any(|batch| is_normal(&batch.analysis, span));
+    let is_normal = |span: &Span| batches().find_map(|batch| is_normal(&batch.analysis, span));
     Some(CallFlow::build(&traces, &page.findings, &waits, &is_normal, &options).ok()?.graph)
 }
 

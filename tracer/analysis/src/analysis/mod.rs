@@ -66,6 +66,7 @@ pub use crate::results::finding::{
 };
 pub use crate::results::gap::{Gap, GapKind};
 pub use crate::results::place::Place;
+pub use crate::results::read_modes::{LeaseMisses, ReadModeRow};
 pub use crate::results::report::Report;
 pub use crate::stats::significance::Counts;
 pub use options::{Options, Retain};

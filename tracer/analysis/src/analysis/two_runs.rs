@@ -8,8 +8,8 @@ use serde::Serialize;
 use crate::analysis::Analysis;
 use crate::detect::totals::Totals;
 use crate::results::budget::{Budget, Population};
+use crate::results::read_modes::{LeaseMisses, ReadModeRow};
 use crate::results::tables::Operation;
-use crate::results::wait_labels::{mode_label, reject_label};
 
 /// One population in two runs. Each pair has the earlier run first.
 #[derive(Debug, Serialize)]
@@ -23,6 +23,10 @@ pub struct TwoRuns {
     pub failed: [u64; 2],
     /// The number of requests by read mode, or that waited for each operation, the largest change first.
     pub paths: Vec<Pair>,
+    /// The table of read modes of each run; empty for other populations.
+    pub read_modes: [Vec<ReadModeRow>; 2],
+    /// Why most reads of the later run missed the lease, if they did.
+    pub lease_misses: Option<LeaseMisses>,
     /// The median latency, in nanoseconds.
     pub p50_ns: [Option<u64>; 2],
     /// The 99th percentile, in nanoseconds.
@@ -55,7 +59,12 @@ impl Analysis {
                 population,
                 requests: both.map(|budget| budget.requests),
                 failed: both.map(|budget| budget.failed),
-                paths: pairs(runs.map(|totals| paths(totals, population))),
+                paths: pairs([0, 1].map(|run| paths(runs[run], both[run]))),
+                read_modes: both.map(|budget| budget.read_modes.clone()),
+                lease_misses: self
+                    .report()
+                    .budget(population)
+                    .and_then(|it| it.lease_misses.clone()),
                 p50_ns: both.map(|budget| budget.p50_ns),
                 p99_ns: both.map(|budget| budget.p99_ns),
                 mean_ns: both.map(|budget| budget.time_ns / budget.requests.max(1)),
@@ -75,8 +84,8 @@ fn budget(totals: &Totals, population: Population) -> Budget {
 }
 
 /// Counts the reads by their mode, and other requests by each operation that they waited for.
-fn paths(totals: &Totals, population: Population) -> Vec<(String, u64)> {
-    if population == Population::Requests {
+fn paths(totals: &Totals, budget: &Budget) -> Vec<(String, u64)> {
+    if budget.population == Population::Requests {
         let operations = totals.paths.operations().into_iter();
         let name = |operation: &Operation| {
             format!("{} {}", operation.service, operation.name).trim().to_owned()
@@ -84,18 +93,7 @@ fn paths(totals: &Totals, population: Population) -> Vec<(String, u64)> {
         return operations.map(|operation| (name(operation), operation.on_path.count())).collect();
     }
 
-    let modes = totals.reads.modes.iter().filter(|_| population == Population::Reads);
-    let described = modes.map(|([mode, reject], reads)| {
-        let mut name = mode.as_deref().map_or("no recorded read mode".to_owned(), mode_label);
-        // The mode already says that the caller asked for a quorum or a follower.
-        if let Some(reject) =
-            reject.as_deref().filter(|why| !["read_quorum", "replica_read"].contains(why))
-        {
-            name += &format!(", {}", reject_label(reject));
-        }
-        (name, *reads)
-    });
-    described.collect()
+    budget.read_modes.iter().map(|row| (row.name.clone(), row.reads)).collect()
 }
 
 /// Returns the mean time per request in each component. Waits have no store, as the leader may have moved.

@@ -73,6 +73,9 @@ pub(crate) fn build(totals: &Totals, logged: Option<&LoggedFindings>) -> Report 
     budgets.retain(|budget| budget.requests > 0);
     for budget in &mut budgets {
         budget.link(&findings);
+
+        // An export of slow requests lacks most lease reads.
+        budget.lease_misses = budget.lease_misses.take().filter(|_| !paths.is_export);
     }
 
     let is_selection = paths.is_export || budgets.iter().any(|budget| budget.is_tail_sampled);

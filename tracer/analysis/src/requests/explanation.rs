@@ -46,6 +46,8 @@ pub struct Explanation {
     pub chain: Option<Box<Chain>>,
     /// The voters that kept its quorum waiting too, besides the places at fault.
     pub awaited: Vec<i64>,
+    /// Those of them that showed no sign of life during the request.
+    pub absent: Vec<i64>,
     /// The voters that its leader missed, if it never got its quorum.
     pub silent_voters: Vec<i64>,
 }
@@ -78,6 +80,12 @@ impl Subject {
 }
 
 impl Explanation {
+    /// Returns what tells its fault from others with the same cause and place: the error of a refusal, or
+    /// the recorded reason of a holdup.
+    pub(crate) fn mechanism(&self) -> Option<Subject> {
+        self.subject.clone().filter(|it| matches!(it, Subject::Error(_) | Subject::Holdup(_)))
+    }
+
     /// Returns the IDs of the stores that it names, those at fault first.
     pub(crate) fn stores(&self) -> Vec<i64> {
         let ends = self.at_fault.iter().flat_map(Place::ends);

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::results::figures::apportion;
 use crate::results::finding::{Component, ComponentPart, Finding, Pattern};
 use crate::results::finding_json::{by_name, hexadecimal_id};
+use crate::results::read_modes::{LeaseMisses, ReadModeRow};
 
 /// Maximum number of rows of a budget. The components beyond it count as `other`.
 const MAX_ROWS: usize = 100;
@@ -74,6 +75,12 @@ pub struct Budget {
     pub operations: Vec<OperationLatency>,
     /// The longest request, where there are `operations`.
     pub longest: Option<LongestRequest>,
+    /// How the traced reads were served, the cheapest mode first. Empty for other populations.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub read_modes: Vec<ReadModeRow>,
+    /// Why most reads missed the lease, if they did.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lease_misses: Option<LeaseMisses>,
 }
 
 /// The requests of one operation: a route, a handler or a root span.
@@ -261,6 +268,9 @@ impl Budget {
         let operations = self.operations.iter_mut().map(|row| &mut row.operation);
         for name in operations.chain(self.longest.as_mut().map(|longest| &mut longest.operation)) {
             *name = redaction.text(name).into_owned();
+        }
+        for row in &mut self.read_modes {
+            row.name = redaction.text(&row.name).into_owned();
         }
         for row in &mut self.rows {
             for text in [&mut row.name, &mut row.component.operation]

@@ -81,6 +81,9 @@ pub struct Finding {
     /// The other voters that a slow or failed quorum waited for, for another or an unknown reason.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub awaited: Vec<Place>,
+    /// Those of them that were down or cut off meanwhile.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub absent: Vec<Place>,
     /// Where most of the time goes, or where the failures start.
     pub component: Component,
     /// The components that regressed, the one with the most excess time first.
@@ -208,6 +211,7 @@ impl Finding {
             read_wait_state: None,
             exit: None,
             awaited: Vec::new(),
+            absent: Vec::new(),
             at_fault: Vec::new(),
             place: None,
             windows_ns: Vec::new(),

@@ -26,6 +26,7 @@ pub mod one_request;
 pub mod parts;
 pub mod place;
 pub mod read_budget;
+pub(crate) mod read_modes;
 pub(crate) mod reason;
 pub(crate) mod report;
 pub mod statement;

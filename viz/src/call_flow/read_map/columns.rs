@@ -1,6 +1,7 @@
 //! Writes the figures beside the map, and marks the row that a finding held up.
 //!
-//! A mean is over all reads of its column, also those that did not pass the row. So a column adds up to its total.
+//! The map of a finding compares like with like: a mean is over the reads that passed its row, and the other
+//! reads are those outside all findings. For two runs it is over all reads, so that a column adds up to its total.
 
 use raftlens_graph::internal::{Latency, MapCell, MapColumn, RouteMap, change_between, units};
 use raftlens_graph::{FlowGraph, NodeId};
@@ -33,6 +34,16 @@ impl Tally {
         let count = u128::from(self.count().max(1));
         let mean = |sum_ns: u128| u64::try_from((sum_ns + count / 2) / count).unwrap_or(u64::MAX);
         self.times_ns(rows).into_iter().map(|sum_ns| sum_ns.map(mean)).collect()
+    }
+
+    /// Returns the mean time of the reads that passed each row, in nanoseconds.
+    fn means_of_visits_ns(&self, rows: &[ReadMapRow]) -> Vec<Option<u64>> {
+        let means_ns = rows.iter().map(|row| {
+            let times = &self.visits(*row).filter(|_| row.has_time())?.times;
+            let count = u128::from(times.count().max(1));
+            u64::try_from((times.sum_ns() + count / 2) / count).ok()
+        });
+        means_ns.collect()
     }
 }
 
@@ -112,12 +123,15 @@ impl ReadMap<'_> {
             let own =
                 format!("the {} of this finding: mean", counted(self.subject.count(), self.noun));
             [
-                column("all others: mean", ["mean of the others: ", ""], false),
+                column("in no finding: mean", ["mean in no finding: ", ""], false),
                 column(&own, ["mean in this finding: ", ""], true),
             ]
         };
 
-        let means_ns = [&self.reference, &self.subject].map(|tally| tally.means_ns(rows));
+        let means_ns = match self.view() {
+            View::Difference => [&self.reference, &self.subject].map(|it| it.means_ns(rows)),
+            _ => [&self.normal, &self.subject].map(|it| it.means_of_visits_ns(rows)),
+        };
 
         // A wait that is shorter than a normal one must not get a long bar.
         let longest_ns =

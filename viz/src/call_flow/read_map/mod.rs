@@ -60,6 +60,8 @@ pub(super) struct ReadMap<'a> {
     is_difference: bool,
     /// The reads that are compared with: the others, or the earlier ones. In a plain map, all.
     reference: Tally,
+    /// Those of them that are in no other finding either.
+    normal: Tally,
     /// The reads of the finding, or the later ones.
     subject: Tally,
     /// The nodes of the request and of the stages, and the titles of the waits, by the index of their stop.
@@ -80,6 +82,7 @@ impl<'a> ReadMap<'a> {
             affected: finding.iter().flat_map(|finding| &finding.requests).copied().collect(),
             is_difference: false,
             reference: Tally::default(),
+            normal: Tally::default(),
             subject: Tally::default(),
             nodes: BTreeMap::new(),
             wait_titles: BTreeMap::new(),
@@ -98,9 +101,14 @@ impl<'a> ReadMap<'a> {
         is_normal: IsNormal<'_>,
     ) {
         for read in reads {
-            let is_affected = self.affected.contains(&read.trace_id)
-                && !is_normal(&assembly.traces().spans[read.root]);
-            self.add_read(assembly, read, is_affected);
+            let is_normal = is_normal(&assembly.traces().spans[read.root]);
+            let is_affected = self.affected.contains(&read.trace_id) && is_normal != Some(true);
+
+            let way = Way::of(assembly, read);
+            if self.finding.is_some() && !is_affected && is_normal != Some(false) {
+                self.normal.add(&way, read);
+            }
+            self.add_read(assembly, &way, read, is_affected);
         }
     }
 
@@ -112,21 +120,28 @@ impl<'a> ReadMap<'a> {
         is_later: bool,
     ) {
         self.is_difference = true;
-        reads.iter().for_each(|read| self.add_read(assembly, read, is_later));
+        for read in reads {
+            self.add_read(assembly, &Way::of(assembly, read), read, is_later);
+        }
     }
 
-    fn add_read(&mut self, assembly: &Assembly<'_>, read: &Attribution, is_subject: bool) {
-        let way = Way::of(assembly, read);
-        self.add_names(assembly.traces(), &way, read);
+    fn add_read(
+        &mut self,
+        assembly: &Assembly<'_>,
+        way: &Way<'_>,
+        read: &Attribution,
+        is_subject: bool,
+    ) {
+        self.add_names(assembly.traces(), way, read);
         self.is_tail_sample |= is_of_tail_sample(assembly, read.root);
         if !self.recordings.contains(&way.recording) {
             self.recordings.push(way.recording);
         }
         if !is_subject {
-            return self.reference.add(&way, read);
+            return self.reference.add(way, read);
         }
 
-        self.subject.add(&way, read);
+        self.subject.add(way, read);
         if read.is_statement() {
             self.blame_statement(read);
         } else if let Some(state) = self.explained_wait() {

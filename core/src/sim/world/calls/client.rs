@@ -10,7 +10,7 @@ use super::CallEvent;
 use super::attempt::{Phase, Served};
 use super::backoff::{BackoffKind, Backoffer};
 use super::spans::CallSpans;
-use crate::error::Error;
+use crate::error::{Error, reason};
 use crate::region::Region;
 use crate::sim::clock::whole_ns;
 use crate::sim::world::World;
@@ -299,6 +299,8 @@ fn reaction(error: &Error) -> Option<(Target, Option<BackoffKind>)> {
         Error::NotLeader { leader: Some(leader), .. } => (Target::Node(leader.store_id), None),
         Error::NotLeader { leader: None, .. } => (Target::Other, Some(RegionScheduling)),
         Error::StaleCommand { .. } | Error::DataIsNotReady { .. } => (Target::Other, None),
+        // raft-rs drops the ReadIndex of a new leader, and TiKV then responds with `StaleCommand`.
+        Error::ReadIndexNotReady { reason: reason::NEW_LEADER, .. } => (Target::Other, None),
         Error::Stopped(_) | Error::DeadlineExceeded { .. } => (Target::Other, Some(Rpc)),
 
         Error::ServerIsBusy { .. } => (Target::Same, Some(ServerBusy)),

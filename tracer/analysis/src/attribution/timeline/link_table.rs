@@ -13,6 +13,7 @@ use raftlens_model::WaitState;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::store_facts::FactKind;
 use raftlens_model::internal::view::{Key, SpanSet, SpanView};
+use raftlens_model::sketch::Sketch;
 
 use super::links::Payload;
 use super::states::{PeerRole, State};
@@ -33,6 +34,8 @@ const MAX_COMPARED: usize = 256;
 struct Steps {
     /// The shortest measured transit in nanoseconds, which is the distance and any clock offset.
     min_ns: Option<u64>,
+    /// All measured transits.
+    transits: Sketch,
     /// The arrival and the departure of each message that took [`LONG_NS`], or [`MIN_SLOW_NS`] more than that.
     long: Vec<(u64, u64)>,
     /// When messages were handled, to a millisecond.
@@ -91,6 +94,7 @@ impl LinkTable {
         let Some(transit) = transit(assembly, at) else { return };
         let min_ns = length(&transit).min(steps.min_ns.unwrap_or(u64::MAX));
         steps.min_ns = Some(min_ns);
+        steps.transits.add(length(&transit));
         if length(&transit) >= LONG_NS.min(min_ns.saturating_add(MIN_SLOW_NS)) {
             steps.long.push((transit.end, transit.start));
         }
@@ -136,6 +140,20 @@ impl LinkTable {
         let (around, least) = (widened(delay, length(delay)), magnitude(length(delay) / 2));
 
         direction.delays.range(least..).any(|(_, periods)| !touching(periods, &around).is_empty())
+    }
+
+    /// Whether a link was slow for nearly all of its messages, and no slower around one `delay` on any link.
+    /// Requests that were fast met that too, so it does not explain the slow ones.
+    pub(crate) fn is_steadily_slow(&self, link: LinkId, delay: &Period) -> bool {
+        /// The quantile of its transits that stands for nearly all of them.
+        const USUAL_QUANTILE: f64 = 0.05;
+
+        let usual_ns = self.steps.get(&link).and_then(|it| it.transits.quantile_ns(USUAL_QUANTILE));
+        let Some(usual_ns) = usual_ns.filter(|ns| *ns >= MIN_SLOW_NS) else { return false };
+
+        // Half as long again is more than jitter.
+        let message = self.late_message(link, delay);
+        message.is_none_or(|it| length(&it.transit) < usual_ns.saturating_add(usual_ns / 2))
     }
 
     /// Whether the stores record when the messages of a link leave and arrive.

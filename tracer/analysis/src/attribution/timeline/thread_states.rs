@@ -1,7 +1,7 @@
 //! Says how a thread spent a long state, from the times that its store recorded.
 //!
-//! This is Brendan Gregg's thread state analysis: a thread runs, is runnable, or sleeps. The largest of
-//! the three names the state. RocksDB's own timers then say where the thread slept.
+//! This is Brendan Gregg's thread state analysis: a thread runs, is runnable, or sleeps. The one that has
+//! most of the time names the state. RocksDB's own timers then say where the thread slept.
 
 use raftlens_model::internal::view::store_facts::ThreadTimes;
 
@@ -22,6 +22,8 @@ pub(crate) enum ThreadState {
     Asleep,
     /// It was not on a CPU, and its system does not say why.
     NotRunning,
+    /// None of these has most of the time.
+    Mixed,
 }
 
 impl ThreadState {
@@ -29,13 +31,32 @@ impl ThreadState {
     pub(crate) fn new(times: &ThreadTimes, length_ns: u64, paused_ns: u64) -> ThreadState {
         let run_queue_ns = times.run_queue_ns.unwrap_or(0);
         let awake_ns = times.cpu_ns.saturating_add(run_queue_ns);
-        let asleep_ns = length_ns.saturating_sub(paused_ns).saturating_sub(awake_ns);
+        let unpaused_ns = length_ns.saturating_sub(paused_ns);
+        let asleep_ns = unpaused_ns.saturating_sub(awake_ns);
+        let is_most = |ns: u64| ns > unpaused_ns / 2;
 
-        if run_queue_ns > times.cpu_ns.max(asleep_ns) {
+        if is_most(run_queue_ns) {
             return ThreadState::Runnable;
         }
-        if times.cpu_ns > asleep_ns {
+        if is_most(times.cpu_ns) {
             return ThreadState::Running;
+        }
+
+        let in_engine_ns = times.write_ns.max(times.wal_ns.saturating_add(times.write_delay_ns));
+        if is_most(in_engine_ns) {
+            return ThreadState::in_engine(times, asleep_ns);
+        }
+        if !is_most(asleep_ns.saturating_sub(in_engine_ns)) {
+            return ThreadState::Mixed;
+        }
+        if times.run_queue_ns.is_some() { ThreadState::Asleep } else { ThreadState::NotRunning }
+    }
+
+    /// Says where a thread slept for `asleep_ns` nanoseconds, while it was mostly in writes of the engine.
+    fn in_engine(times: &ThreadTimes, asleep_ns: u64) -> ThreadState {
+        let run_queue_ns = times.run_queue_ns.unwrap_or(0);
+        if asleep_ns < times.cpu_ns.max(run_queue_ns) {
+            return ThreadState::Mixed;
         }
 
         // A thread that waits for the fsync of another, and then makes its own, has half of its time in each.
@@ -48,15 +69,7 @@ impl ThreadState {
         if is_much(times.wal_ns.saturating_sub(run_queue_ns)) {
             return ThreadState::Wal;
         }
-        if times.write_ns > asleep_ns / 2 {
-            return ThreadState::InEngine;
-        }
-
-        // A thread that waits for a CPU that long also sleeps on the locks of others that do.
-        if run_queue_ns > asleep_ns / 2 {
-            return ThreadState::Runnable;
-        }
-        if times.run_queue_ns.is_some() { ThreadState::Asleep } else { ThreadState::NotRunning }
+        ThreadState::InEngine
     }
 }
 
@@ -65,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_largest_part_names_a_state_of_100_ns() {
+    fn most_of_the_time_names_a_state_of_100_ns() {
         // CPU, run queue, engine write, WAL, write delay, and process pause.
         let cases = [
             ((90, Some(5), 0, 0, 0, 0), ThreadState::Running),
@@ -77,7 +90,11 @@ mod tests {
             ((1, Some(1), 100, 2, 95, 0), ThreadState::WriteStall),
             ((1, Some(1), 100, 2, 0, 0), ThreadState::InEngine),
             ((1, Some(1), 0, 0, 0, 0), ThreadState::Asleep),
-            ((1, Some(45), 0, 0, 0, 0), ThreadState::Runnable),
+            ((1, Some(34), 0, 0, 0, 0), ThreadState::Asleep),
+            ((1, Some(1), 35, 34, 0, 0), ThreadState::Asleep),
+            ((30, Some(40), 0, 0, 0, 0), ThreadState::Mixed),
+            ((45, Some(48), 100, 20, 0, 0), ThreadState::Mixed),
+            ((1, Some(20), 40, 39, 0, 0), ThreadState::Mixed),
             ((1, None, 0, 0, 0, 0), ThreadState::NotRunning),
             ((30, Some(0), 0, 0, 0, 65), ThreadState::Running),
         ];

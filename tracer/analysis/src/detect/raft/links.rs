@@ -27,6 +27,9 @@ pub(super) fn blame_slow_links(request: &Attribution, timelines: &Timelines, bla
 
     // If the table has no such delay, the request shows only that its round trip was slow.
     needed.retain(|link| table.is_delayed(*link, &delay));
+    if needed.iter().any(|link| !table.is_steadily_slow(*link, &delay)) {
+        needed.retain(|link| !table.is_steadily_slow(*link, &delay));
+    }
     let is_named = needed.contains(&(from, to)) || needed.contains(&(to, from));
     if needed.is_empty() || !is_named && !table.is_timed((from, to)) {
         needed.extend([(from, to), (to, from)]);

@@ -72,6 +72,31 @@ pub(super) fn name_missing_voters(request: &Attribution, timelines: &Timelines, 
     blame.awaited.extend(unnamed);
 }
 
+/// Returns those of some voters that their leader had missed since before a request, and that have no span
+/// from then until its end.
+pub(super) fn absent_voters(
+    request: &Attribution,
+    timelines: &Timelines,
+    voters: &[i64],
+) -> Vec<i64> {
+    if voters.is_empty() {
+        return Vec::new();
+    }
+
+    let period = request.start_ns..request.end_ns();
+    let silences = timelines.states.in_group(FactKind::Silence, request.facts.region, &period);
+    let mut absent = voters.to_vec();
+    absent.retain(|voter| {
+        silences.iter().any(|silence| {
+            (silence.role, silence.peer) == (PeerRole::Leader, Some(*voter))
+                && silence.noticed_ns <= period.start
+                && period.end <= silence.period.end
+                && !timelines.liveness.was_up(*voter, &(silence.noticed_ns..period.end))
+        })
+    });
+    absent
+}
+
 /// Returns the voters that a leader recorded as silent while a request waited in vain for their acks.
 pub(super) fn silent_voters(request: &Attribution, timelines: &Timelines) -> Vec<i64> {
     let facts = &request.facts;

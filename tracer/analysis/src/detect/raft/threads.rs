@@ -23,7 +23,7 @@ const BLOCKED_REACH_NS: u64 = 60_000_000_000;
 /// Explains a mailbox wait by what the Raft thread did during it.
 pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> Blame {
     let Some(wait) = wait else {
-        return Blame::new(Cause::PollerBusy, "not taken from the Raft mailbox in time");
+        return Blame::new(Cause::Unknown, "not taken from the Raft mailbox in time");
     };
     let on = on_store(wait.store);
     let blame = match (wait.largest().0, wait.region) {

@@ -13,7 +13,7 @@ use super::charges::{Charge, Charges};
 use super::client_side::{add_sleeps, is_replaced_by, refusal_cause};
 use super::links::blame_slow_links;
 use super::network::late_read_index;
-use super::quorum::{name_missing_voters, needless_quorum, silent_voters};
+use super::quorum::{absent_voters, name_missing_voters, needless_quorum, silent_voters};
 use super::threads::mailbox_cause;
 use super::waits::{RaftWait, Reference, follow, is_followed};
 use super::walk::walk_back;
@@ -181,6 +181,7 @@ pub fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Explanation
         subject: blame.subject,
         blocker: blame.blocker,
         chain: blame.chain,
+        absent: absent_voters(read, &context.around.spans.timelines, &blame.awaited),
         awaited: blame.awaited,
         silent_voters: silent_voters(read, &context.around.spans.timelines),
     }
@@ -285,7 +286,7 @@ fn unfinished_cause(
             still_waiting(facts, open_span).on(None)
         }
         // What its thread does is recorded only when the read leaves the mailbox.
-        Some(WaitState::Mailbox) if wait.cause == Cause::PollerBusy && wait.at_fault.is_none() => {
+        Some(WaitState::Mailbox) if wait.cause == Cause::Unknown && wait.subject.is_none() => {
             still_waiting(facts, open_span)
         }
         Some(WaitState::Unattributed) | None => still_waiting(facts, open_span),
@@ -327,10 +328,11 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
             Blame::new(Cause::EngineSnapshot, format!("slow engine snapshot{on}")).on(facts.store)
         }
         WaitState::EngineRead => engine_cause(read),
-        WaitState::PollBatch => {
-            Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy with earlier messages"))
-                .on(facts.store)
-        }
+        WaitState::PollBatch => Blame::new(
+            Cause::Unknown,
+            format!("waited behind earlier messages of its poll batch{on}"),
+        )
+        .naming(facts.store),
 
         WaitState::ApplyLag | WaitState::HeadOfLine | WaitState::Answer
             if facts.apply_disk_ns.is_some_and(|disk| disk > read.in_state_ns(state) / 2) =>

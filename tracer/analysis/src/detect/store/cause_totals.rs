@@ -1,7 +1,7 @@
 //! Aggregates the slow and failed reads or writes that have one cause.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use raftlens_model::{ArcStr, TraceId, WaitState};
@@ -63,6 +63,8 @@ pub(crate) struct CauseTotals {
     pub(crate) callers: BTreeMap<ArcStr, u64>,
     /// The number of requests by each voter that kept their quorum waiting, besides their places at fault.
     pub(super) awaited: BTreeMap<i64, u64>,
+    /// Those of them that showed no sign of life meanwhile.
+    pub(super) absent: BTreeSet<i64>,
     /// The excess time by the confidence of the verdict, in nanoseconds.
     confidences: BTreeMap<Confidence, u64>,
     /// The dominant waits of the requests that only their latency made slow.
@@ -124,6 +126,7 @@ impl CauseTotals {
                 *self.awaited.entry(*voter).or_default() += 1;
             }
         }
+        self.absent.extend(explanation.absent.iter().filter(|it| self.awaited.contains_key(it)));
         if is_listed {
             self.traces.push(read.trace_id);
         }
@@ -235,6 +238,7 @@ impl CauseTotals {
         for (voter, count) in &other.awaited {
             *self.awaited.entry(*voter).or_default() += count;
         }
+        self.absent.extend(&other.absent);
         other.refusals.iter().for_each(|(error, requests)| self.add_refusals(error, *requests));
         self.chains.merge(&other.chains);
         self.traces.extend(&other.traces);

@@ -6,6 +6,9 @@
 use std::collections::BTreeMap;
 
 use super::cause_totals::CauseTotals;
+use crate::requests::explanation::Subject;
+use crate::results::cause::Cause;
+use crate::results::place::Place;
 use crate::stats::periods::{Period, hull, widened};
 
 /// Requests that are closer than this many nanoseconds are concurrent: above the time between two requests
@@ -13,6 +16,15 @@ use crate::stats::periods::{Period, hull, widened};
 pub(super) const CONCURRENT_NS: u64 = 100_000_000;
 /// Maximum number of episodes, of a few kilobytes each. Beyond it, the gap that divides them doubles.
 const MAX_EPISODES: usize = 256;
+
+/// What the requests of an episode have in common.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct FaultKey {
+    pub(super) cause: Cause,
+    pub(super) main_place: Option<Place>,
+    /// The error of a refusal, or the recorded reason of a holdup.
+    pub(super) mechanism: Option<Subject>,
+}
 
 /// Requests that follow each other closely.
 #[derive(Clone, Debug)]

@@ -14,8 +14,9 @@ use std::collections::BTreeMap;
 use raftlens_model::WaitState;
 
 use super::cause_totals::{CauseKey, CauseTotals};
-use super::episodes::{CONCURRENT_NS, Episode};
+use super::episodes::{CONCURRENT_NS, Episode, FaultKey};
 use super::read_totals::ReadTotals;
+use crate::requests::explanation::Subject;
 use crate::results::cause::Cause;
 use crate::results::place::Place;
 use crate::stats::periods::{self, Period, overlap, touching, widened};
@@ -34,6 +35,7 @@ pub(super) struct FaultGroup<'a> {
     pub(super) population: &'a ReadTotals,
     pub(super) totals: CauseTotals,
     main_place: &'a Option<Place>,
+    mechanism: &'a Option<Subject>,
     places: Vec<Place>,
     /// The merged periods of its episodes.
     periods: Vec<Period>,
@@ -53,13 +55,14 @@ pub(super) struct Faults<'a> {
 struct CountedFault<'a> {
     cause: Cause,
     main_place: &'a Option<Place>,
+    mechanism: &'a Option<Subject>,
     population: &'a ReadTotals,
     episode: &'a Episode,
 }
 
 impl<'a> FaultGroup<'a> {
     fn new(episodes: &[CountedFault<'a>]) -> FaultGroup<'a> {
-        let CountedFault { cause, main_place, population, .. } = episodes[0];
+        let CountedFault { cause, main_place, mechanism, population, .. } = episodes[0];
         let (mut totals, mut periods) = (CauseTotals::default(), Vec::new());
         for CountedFault { episode, .. } in episodes {
             totals.absorb(&episode.totals);
@@ -73,7 +76,7 @@ impl<'a> FaultGroup<'a> {
             totals.tail.rule_out_tail();
         }
         let places = totals.at_fault();
-        FaultGroup { cause, population, totals, main_place, places, periods }
+        FaultGroup { cause, population, totals, main_place, mechanism, places, periods }
     }
 
     fn shares_place(&self, other: &FaultGroup<'_>) -> bool {
@@ -101,6 +104,15 @@ impl<'a> FaultGroup<'a> {
     fn is_same_fault(&self, other: &FaultGroup<'_>) -> bool {
         let is_within = |gap_ns| other.periods.iter().any(|it| self.is_near(it, gap_ns));
 
+        // Each error is a fault of its own, and so is each reason of a holdup, unless two occur together.
+        if self.mechanism != other.mechanism {
+            let is_refusal = self.cause == Cause::Refused;
+            let are_recorded = self.mechanism.is_some() && other.mechanism.is_some();
+            if is_refusal || are_recorded && !is_within(CONCURRENT_NS) {
+                return false;
+            }
+        }
+
         // The two directions of a link have two faults if one is over before the other begins.
         if self.cause == other.cause {
             let alternates =
@@ -108,8 +120,13 @@ impl<'a> FaultGroup<'a> {
             return self.shares_place(other) || alternates || is_within(CONCURRENT_NS);
         }
 
-        // A store that is known to be down may have been silent before for another reason.
+        // Slow applies on several stores at once are one fault, whichever of them leads.
         let kind = self.cause.fault_kind();
+        if kind == Cause::ApplyLagLeader && kind == other.cause.fault_kind() {
+            return is_within(0);
+        }
+
+        // A store that is known to be down may have been silent before for another reason.
         kind == other.cause.fault_kind()
             && kind != Cause::StoreUnreachable
             && self.main_place.is_some()
@@ -124,13 +141,14 @@ pub(super) fn faults<'a>(populations: [&'a ReadTotals; 2]) -> Faults<'a> {
     let mut by_kind: BTreeMap<Cause, Vec<CountedFault<'a>>> = BTreeMap::new();
 
     for population in populations {
-        for ((cause, main_place), episodes) in &population.episodes {
+        for (FaultKey { cause, main_place, mechanism }, episodes) in &population.episodes {
             let of_cause = populations.map(|all| all.causes.get(&CauseKey::traced(*cause)));
             let stands_out = of_cause.into_iter().flatten().any(CauseTotals::stands_out);
 
             for episode in episodes.iter() {
                 if stands_out && !is_only_held(episode) {
-                    let counted = CountedFault { cause: *cause, main_place, population, episode };
+                    let counted =
+                        CountedFault { cause: *cause, main_place, mechanism, population, episode };
                     by_kind.entry(cause.fault_kind()).or_default().push(counted);
                 } else {
                     found.noise.absorb(&episode.totals);
@@ -227,7 +245,9 @@ fn split_tiny(episodes: Vec<CountedFault<'_>>) -> (Vec<CountedFault<'_>>, Vec<Co
 
 /// Adds up the episodes that were counted under one key.
 fn group(mut episodes: Vec<CountedFault<'_>>) -> Vec<FaultGroup<'_>> {
-    let key = |it: &CountedFault<'_>| (it.population.are_writes, it.cause, it.main_place.clone());
+    let key = |it: &CountedFault<'_>| {
+        (it.population.are_writes, it.cause, it.main_place.clone(), it.mechanism.clone())
+    };
     episodes.sort_by_key(key);
     episodes.chunk_by(|one, other| key(one) == key(other)).map(FaultGroup::new).collect()
 }

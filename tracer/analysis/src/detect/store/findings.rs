@@ -74,6 +74,7 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
         let harm_ns = finding.confidence.discount(harm_ns);
         (finding.cause == Some(Cause::Unknown), is_vaguer, Reverse((harm_ns, finding.affected)))
     });
+    raise_above_stale_leader(&mut findings);
     doubt_symptoms(&mut findings);
     outages::add(&mut findings, &reads.outages);
     if is_sample {
@@ -97,6 +98,30 @@ pub(crate) fn largest_unexplained(reads: &ReadTotals, writes: &ReadTotals) -> Op
 
     let name = tail.longest_wait()?;
     Some(LargestStep { name, has_most: tail.is_mostly_one_wait() })
+}
+
+/// Moves the fault that deposed a leader before the requests that were still sent to that leader. Those go
+/// on failing until their client learns of it, so they may well be more.
+fn raise_above_stale_leader(findings: &mut [Finding]) {
+    let Some(stale) = findings.iter().position(|it| it.cause_id() == Some(Cause::StaleLeader))
+    else {
+        return;
+    };
+    let start_ns = |finding: &Finding| finding.extent_ns().map(|extent| extent.start);
+
+    let elections = [Cause::LeaderChange, Cause::NoLeader].map(Cause::as_str);
+    let mut last_fault = None;
+    for (at, finding) in findings.iter().enumerate().filter(|(at, _)| *at != stale) {
+        let mut labels = finding.chain.iter().map(String::as_str).chain([finding.label]);
+        let has_election = labels.any(|label| elections.contains(&label));
+        if has_election && start_ns(finding) <= start_ns(&findings[stale]) {
+            last_fault = last_fault.max(Some((start_ns(finding), at)));
+        }
+    }
+
+    if let Some((_, fault)) = last_fault.filter(|(_, at)| *at > stale) {
+        findings[stale..=fault].rotate_right(1);
+    }
 }
 
 /// Weakens each inferred finding that is small beside the first one, on a store of it and within its
@@ -270,6 +295,8 @@ fn finding(
     let is_at_fault = |voter: &Place| finding.at_fault.iter().any(|it| it.ends().contains(voter));
     let awaited = totals.awaited.keys().copied().map(Place::Store).filter(|it| !is_at_fault(it));
     finding.awaited = awaited.collect();
+    finding.absent = finding.awaited.clone();
+    finding.absent.retain(|voter| voter.store_id().is_some_and(|id| totals.absent.contains(&id)));
 
     finding.novelty = novelty(key, &parts);
     finding.excess_ns = totals.excess_ns;

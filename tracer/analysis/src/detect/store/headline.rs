@@ -22,6 +22,10 @@ pub(super) fn headline(cause: Cause, groups: &[&PlaceTotals], at_fault: &[Place]
         return text;
     }
 
+    if let Some(text) = of_several_stores(cause, groups).filter(|_| at_fault.is_empty()) {
+        return text;
+    }
+
     // The sentence on a lost ReadIndex has no room for the links of a wider fault.
     let is_partial = main.id == Cause::ReadIndexLate && cause != main.id;
     let own_words = if is_partial { None } else { in_own_words(&verdicts, at_fault) };
@@ -50,6 +54,32 @@ fn several_transfers(groups: &[&PlaceTotals]) -> Option<String> {
 
     let text = format!("leader transfers to {}", list_stores(&Vec::from_iter(targets.clone())));
     (targets.len() > 1 && text.chars().count() <= MAX_CHARS).then_some(text)
+}
+
+/// Describes errors that each name the store that returned them, if there are several such stores. Their
+/// sentence holds for all only if it differs in nothing else.
+fn of_several_stores(cause: Cause, groups: &[&PlaceTotals]) -> Option<String> {
+    if !matches!(cause, Cause::Refused | Cause::StaleLeader | Cause::NoLeader) {
+        return None;
+    }
+
+    let (mut stores, mut sentences) = (BTreeSet::new(), BTreeSet::new());
+    for verdict in groups.iter().map(|group| &group.explanation) {
+        let Some(Subject::Store(store)) = verdict.subject else { continue };
+        stores.insert(store);
+        sentences.insert(verdict.headline.split_once(&format!("store {store}")));
+    }
+    if stores.len() < 2 {
+        return None;
+    }
+
+    let names = list_stores(&Vec::from_iter(stores));
+    let shared = match Vec::from_iter(sentences)[..] {
+        [Some((before, after))] => Some(format!("{before}{names}{after}")),
+        _ => None,
+    };
+    let shared = shared.filter(|text| text.chars().count() <= MAX_CHARS);
+    Some(shared.unwrap_or_else(|| format!("{} on {names}", cause.traced_name())))
 }
 
 /// Returns the verdict with the most excess time, and the same for each place at fault that it lacks.

@@ -275,6 +275,7 @@ impl ReadJudge {
         context.around.take_logs(mem::take(&mut self.totals.logs));
         context.around.spans = mem::take(spans);
 
+        self.totals.modes.add(block.iter().map(|pending| &pending.read));
         let outside_faults = self.set_medians(&block, &context);
         self.set_limits();
         if self.threshold_ns.is_none() {

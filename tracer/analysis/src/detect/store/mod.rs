@@ -15,6 +15,7 @@ mod norms;
 mod outages;
 pub(crate) mod placement;
 mod process_totals;
+mod read_modes;
 pub mod read_totals;
 pub(crate) mod tail;
 pub(crate) mod wait_totals;

@@ -9,13 +9,14 @@ use std::mem;
 
 use raftlens_model::internal::view::recorded::Dropped;
 use raftlens_model::sketch::Sketch;
-use raftlens_model::{ArcStr, TraceId, WaitState};
+use raftlens_model::{TraceId, WaitState};
 
-use super::episodes::Episodes;
+use super::episodes::{Episodes, FaultKey};
 use super::gains::Gains;
 use super::judge::Pending;
 use super::norms::{Norms, Series};
 use super::placement::{self, Placement};
+use super::read_modes::ReadModes;
 use crate::attribution::SpanKey;
 use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::facts::{Facts, ReadKind};
@@ -37,7 +38,6 @@ use crate::requests::request::Request;
 use crate::results::budget::{Budget, Population};
 use crate::results::cause::Cause;
 use crate::results::gap::Gap;
-use crate::results::place::Place;
 use crate::results::tables::Difference;
 pub use crate::results::tables::{GroupBy, StateTotal};
 use crate::stats::regression_gate::{RegressionGateOutcomes, WorseThan};
@@ -93,8 +93,7 @@ pub struct ReadTotals {
     /// The latencies and failures per kind.
     kinds: BTreeMap<ReadKind, RegressionGateOutcomes>,
     pub(crate) limits: BTreeMap<ReadKind, Limit>,
-    /// The number of requests by read mode, and by the reason for which the local reader rejected them.
-    pub(crate) modes: BTreeMap<[Option<ArcStr>; 2], u64>,
+    pub(super) modes: ReadModes,
     slow: Sums,
     normal: Sums,
     count: usize,
@@ -133,8 +132,8 @@ pub struct ReadTotals {
     pub(crate) history: History,
     pub(crate) store_spans: StoreSpans,
     pub(crate) causes: BTreeMap<CauseKey, CauseTotals>,
-    /// The traced ones among those, by their main place at fault and their time too.
-    pub(super) episodes: BTreeMap<(Cause, Option<Place>), Episodes>,
+    /// The traced ones among those, by their fault and their time too.
+    pub(super) episodes: BTreeMap<FaultKey, Episodes>,
     pub(crate) baseline: Option<BaselineTotals>,
     /// The number of reads that are from logs.
     pub logged: usize,
@@ -185,11 +184,6 @@ impl ReadTotals {
         self.logged += usize::from(read.facts.logged.is_some());
         self.failed += usize::from(read.facts.error.is_some());
         self.durations.add(read.duration_ns);
-
-        let mode = [read.facts.mode.clone(), read.facts.reject.clone()];
-        if self.modes.len() < MAX_KINDS || self.modes.contains_key(&mode) {
-            *self.modes.entry(mode).or_default() += 1;
-        }
 
         let kind = self.kinds.entry(read.facts.asked).or_default();
         kind.durations.add(read.duration_ns);
@@ -247,9 +241,13 @@ impl ReadTotals {
             return;
         }
 
-        let mut key = (explanation.id, explanation.at_fault.first().cloned());
+        let mut key = FaultKey {
+            cause: explanation.id,
+            main_place: explanation.at_fault.first().cloned(),
+            mechanism: explanation.mechanism(),
+        };
         if self.episodes.len() >= MAX_KINDS && !self.episodes.contains_key(&key) {
-            key.1 = None;
+            (key.main_place, key.mechanism) = (None, None);
         }
         let episode =
             self.episodes.entry(key).or_default().totals_for(read.start_ns..read.end_ns());
@@ -408,6 +406,9 @@ impl ReadTotals {
             is_tail_sampled: self.is_tail_sampled,
             total_requests: counted.map(|all| all.requests),
             total_failed: counted.map(|all| all.failed),
+            read_modes: self.modes.rows(),
+            // A sample of slow reads lacks most lease reads.
+            lease_misses: self.modes.lease_misses().filter(|_| !self.is_tail_sampled),
             ..Budget::from_rows(rows, u64::try_from(self.durations.sum_ns()).unwrap_or(u64::MAX))
         };
 

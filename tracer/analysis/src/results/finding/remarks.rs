@@ -53,6 +53,12 @@ impl Finding {
             remarks.push(format!("the quorum also waited for {}", list_stores(&voters)));
         }
 
+        let absent = Vec::from_iter(self.absent.iter().filter_map(Place::store_id));
+        if !absent.is_empty() {
+            let verb = if absent.len() == 1 { "was" } else { "were" };
+            remarks.push(format!("{} {verb} down or cut off meanwhile", list_stores(&absent)));
+        }
+
         if let Some(rate) = self.request_rate {
             remarks.push(format!(
                 "up to {} requests/s arrived meanwhile, against a usual {}",

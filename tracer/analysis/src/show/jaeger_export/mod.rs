@@ -202,8 +202,12 @@ fn draw(
             continue;
         };
 
-        let mut root = read::root(span, request, &waits, events);
+        // A search for a label must find what the report counts under it, so the ordinary tail has none.
         let finding = request.findings.first().and_then(|at| analysis.report().findings.get(*at));
+        let explanation = read::explanation(request).filter(|_| !request.is_tail());
+        let label = explanation.map(|own| finding.map_or(own.label, |finding| finding.label));
+
+        let mut root = read::root(span, request, label, &waits, events);
         root.attributes
             .extend(finding.and_then(Finding::size).map(|size| builder::text(ROW, size)));
 
@@ -216,12 +220,10 @@ fn draw(
         }
         let mut builder = TraceBuilder::begin(&mut services, root, waits.facts.store);
 
-        // Such a row is read as a fault, which the ordinary latency tail is not.
-        let explanation = read::explanation(request);
-        if let Some(cause) =
-            explanation.filter(|_| audience == Audience::Viewer && !request.is_tail())
+        if let Some((cause, label)) = explanation.zip(label)
+            && audience == Audience::Viewer
         {
-            verdict::draw(&mut builder, cause, waits.facts.store);
+            verdict::draw(&mut builder, cause, label, waits.facts.store);
         }
         read::draw(&mut builder, &waits, &stages::find(&assembly, at), request);
         builder.finish();

@@ -61,21 +61,23 @@ pub(super) fn explanation(request: &Request) -> Option<&Explanation> {
     if could_be_slow(request) { request.explanation() } else { None }
 }
 
-/// Builds the root span of a read, with its mode and verdict. `events` embeds the recorded spans.
+/// Builds the root span of a read, with its mode and verdict. `label` is the one that the report counts it
+/// under, and `events` embeds the recorded spans.
 pub(super) fn root(
     recorded: &Span,
     request: &Request,
+    label: Option<&'static str>,
     read: &Attribution,
     events: Vec<SpanEvent>,
 ) -> Span {
     let explanation = explanation(request);
-    let mut attributes = explanation.map(verdict::tags).unwrap_or_default();
+    let mut attributes = explanation.map(|it| verdict::tags(it, label)).unwrap_or_default();
 
     // A file with only slow reads has no baseline to derive this from.
     if could_be_slow(request) {
         attributes.push(Attribute {
             key: stored_verdicts::IS_SLOW.into(),
-            value: Value::Bool(request.reaches_threshold),
+            value: Value::Bool(request.is_slow()),
         });
     }
     attributes.extend(names::readable(&recorded.attributes));

@@ -8,17 +8,15 @@ use crate::analysis::{Explanation, Place};
 use crate::requests::holdup::Holdup;
 
 /// Returns the tags of the root span. Those that only programs read come last.
-pub(super) fn tags(explanation: &Explanation) -> Vec<Attribute> {
-    let mut tags = vec![
-        text(stored_verdicts::CAUSE, explanation.id.counted_as().as_str()),
-        text(stored_verdicts::DETAIL, explanation.headline.as_str()),
-    ];
+pub(super) fn tags(explanation: &Explanation, label: Option<&'static str>) -> Vec<Attribute> {
+    let mut tags = Vec::from_iter(label.map(|label| text(stored_verdicts::CAUSE, label)));
+    tags.push(text(stored_verdicts::DETAIL, explanation.headline.as_str()));
     tags.extend(evidence(stored_verdicts::EVIDENCE, explanation));
     tags.push(text("cause.next_step", explanation.help));
     tags.push(text(stored_verdicts::AT_FAULT, serde_json::json!(explanation.at_fault).to_string()));
 
-    // The tag `cause` has only base causes, such as `quorum_network` for a `partition`.
-    if explanation.id.is_traced_outage() {
+    // One fault can look different to each request, as apply lag does to a leader and to a follower.
+    if label != Some(explanation.label) {
         tags.push(text(stored_verdicts::LABEL, explanation.label));
     }
     tags
@@ -32,6 +30,7 @@ pub(super) fn tags(explanation: &Explanation) -> Vec<Attribute> {
 pub(super) fn draw(
     builder: &mut TraceBuilder<'_, '_>,
     explanation: &Explanation,
+    label: &'static str,
     own: Option<i64>,
 ) {
     let at_fault = || explanation.at_fault.iter().filter_map(Place::store_id);
@@ -40,8 +39,7 @@ pub(super) fn draw(
     let name = explanation.holdup().map_or(explanation.id.traced_name(), Holdup::name);
     let mut row = BuilderBar::new(format!("cause: {name}"), store, (0, 0));
 
-    // The root has the nearest base cause, so a search for the label in a report finds this row.
-    row.attributes.push(text(stored_verdicts::CAUSE, explanation.label));
+    row.attributes.push(text(stored_verdicts::CAUSE, label));
     row.attributes.push(text("detail", explanation.headline.as_str()));
     row.attributes.extend(evidence("evidence.", explanation));
     row.attributes.push(text("next_step", explanation.help));

@@ -9,6 +9,7 @@ pub mod details;
 pub mod findings;
 mod operations;
 pub mod read_budget;
+pub mod read_modes;
 mod requests;
 mod stated;
 mod steps;

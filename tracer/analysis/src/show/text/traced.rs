@@ -1,6 +1,6 @@
 //! The section on the traces of a Raft store: a line of counts, one table, and the first finding.
 
-use super::{Text, budget, causes, details, findings};
+use super::{Text, budget, causes, details, findings, read_modes};
 use crate::analysis::{Budget, CauseTable, Finding, Section, ShareOf};
 use crate::results::figures::{count, duration};
 use crate::results::parts::joined_rows;
@@ -16,6 +16,7 @@ impl Text<'_> {
         }
         let has_table = self.opening(document, &budgets, found);
         findings::blocks(document, found, options.top, has_table);
+        read_modes::add(document, budgets[0]);
 
         for budget in &budgets {
             let (groups, noun) = (&self.figures(budget).groups, budget::noun(budget.population));

@@ -281,6 +281,7 @@ impl DiagnosisExt for Diagnosis {
             blocker: None,
             chain: None,
             awaited: Vec::new(),
+            absent: Vec::new(),
             silent_voters: Vec::new(),
         }
     }

@@ -164,11 +164,17 @@ impl Walk<'_> {
         // A store may measure its thread, and not its engine. A persist that slept is then the fsync.
         let has_engine_times = state.times.is_some_and(|times| times.write_ns > 0);
         match (state.kind, thread) {
-            (_, Some(ThreadState::Running)) | (FactKind::Poll, None) => {
-                WalkFault::busy_thread(state)
-            }
+            (_, Some(ThreadState::Running)) => WalkFault::busy_thread(state),
+            (_, Some(ThreadState::Mixed)) => WalkFault::unexplained(Cause::RuntimeStall, state),
+            (FactKind::Poll, None) => WalkFault::unexplained(Cause::PollerBusy, state),
             (FactKind::Persist, Some(ThreadState::Asleep)) if has_engine_times => {
                 held_up(Cause::RuntimeStall, Holdup::BlockedRaftThread)
+            }
+            // RocksDB has one timer for the `write` to its WAL and the fsync.
+            (FactKind::Persist, Some(ThreadState::Wal)) => {
+                let mut fault = WalkFault::measured(Blame::slow_fsync(store), "fsync", state);
+                fault.chain.fault.text.insert_str(0, "WAL write and ");
+                fault
             }
             (FactKind::Persist, _) => WalkFault::measured(Blame::slow_fsync(store), "fsync", state),
             (_, Some(ThreadState::Asleep)) => {
@@ -204,6 +210,17 @@ impl Walk<'_> {
 }
 
 impl WalkFault {
+    /// A long state of a Raft thread, for most of which no reason is on record. It is named alone.
+    fn unexplained(cause: Cause, state: &State) -> WalkFault {
+        let mut blame =
+            Blame::new(cause, format!("long {} on store {}", span_name(state), state.store));
+        if let (FactKind::Poll, Some(region)) = (state.kind, state.region) {
+            blame.sentence += &format!(", in region {region}");
+            blame.subject = Some(Subject::Region(region));
+        }
+        WalkFault::measured(blame.at_most(Confidence::Possible), span_name(state), state)
+    }
+
     /// A Raft thread that worked without a break.
     fn busy_thread(state: &State) -> WalkFault {
         let thread = format!("Raft thread on store {}", state.store);

@@ -1,0 +1,62 @@
+//! A report says why most reads miss the lease, and its advice works.
+
+use std::time::Duration;
+
+use raftlens_tracer::analysis::{Analysis, Budget, Options, Population};
+use raftlens_tracer::internal::model::duration::parse_duration;
+
+use crate::run::record;
+
+/// The default tick of a script.
+const TICK: Duration = Duration::from_millis(10);
+
+/// Returns the budget of the reads of a `load`.
+fn reads(world: &str, load: &str) -> Budget {
+    let script = format!("world {world}\nelect n1\nwrite n1 k v\n{load}\nrun 50ms");
+    let analysis = Analysis::from_traces(record(&script).1, &Options::default());
+    analysis.report().budget(Population::Reads).unwrap().clone()
+}
+
+fn counts(budget: &Budget) -> Vec<(&str, u64)> {
+    budget.read_modes.iter().map(|row| (&*row.name, row.reads)).collect()
+}
+
+#[test]
+fn the_advice_on_an_expired_lease_makes_lease_reads() {
+    let cases = [
+        (
+            "lease=86ms",
+            "slow * 8ms\nrun 200ms\nrepeat 200ms for 4s read n1 k",
+            "not renewed in the 184 ms",
+        ),
+        (
+            "lease=10ms",
+            "slow * 8ms\nrun 200ms\nrepeat 20ms for 400ms read n1 k",
+            "too short for the round of 16.2 ms",
+        ),
+        ("lease=5ms", "run 200ms\nrepeat 7ms for 140ms read n1 k", "not renewed in the 6.7"),
+    ];
+    for (world, load, reason) in cases {
+        let before = reads(world, load);
+        assert_eq!(counts(&before), [("ReadIndex, lease expired", 20)]);
+
+        let misses = before.lease_misses.unwrap();
+        assert!(misses.reason.starts_with("20 of the 20 reads"), "{misses:?}");
+        assert!(misses.reason.contains(reason), "{misses:?}");
+        assert!(misses.help.contains("`renew-by-tick=on`"), "{misses:?}");
+
+        let (_, length) = misses.help.split_once("longer than ").unwrap();
+        let length = parse_duration(&String::from_iter(length.split(' ').take(2))).unwrap();
+        let lease_us = length.max(4 * TICK).as_micros();
+        let after = reads(&format!("lease={lease_us}us renew-by-tick=on"), load);
+        assert_eq!(after.lease_misses, None);
+        assert!(matches!(counts(&after)[0], ("lease read", 18..)), "{:?}", after.read_modes);
+    }
+}
+
+#[test]
+fn reads_that_ask_for_a_quorum_miss_no_lease_also_if_they_share_a_round() {
+    let budget = reads("", "slow * 8ms\nrepeat 3ms for 90ms read n1 k quorum");
+    assert_eq!(counts(&budget), [("ReadIndex on request", 30)]);
+    assert_eq!(budget.lease_misses, None);
+}
