@@ -145,7 +145,7 @@ fn confidence_and_estimates_are_calibrated_long_test() {
 
         count("named", sure.is_some_and(|finding| run.is_right(finding)), first);
         if let Some(estimate) = first
-            .and_then(|finding| finding.estimate)
+            .and_then(|finding| finding.impact.estimate)
             .filter(|it| it.population == Population::Reads)
         {
             let ratio = estimate.p99_without_ns as f64
@@ -290,7 +290,7 @@ fn the_headline_names_the_mechanism_long_test() {
 fn a_recurring_fault_has_its_period_and_a_missing_store_is_named() {
     let mut run = Run::with_fault("leader-disk", "disk_sync", "load,skew");
     let report = run.report();
-    assert!((2_500 * MS..3_700 * MS).contains(&report.findings[0].period_ns.unwrap()));
+    assert!((2_500 * MS..3_700 * MS).contains(&report.findings[0].impact.period_ns.unwrap()));
     assert_eq!(report.gaps, []);
 
     run.traces.spans.retain(|span| span.resource != 0);

@@ -19,7 +19,7 @@ fn the_recorded_ack_completes_the_quorum_of_five_voters() {
     let slow = &run.requests[0];
     let acks = run.completing_acks.iter().filter(|(op, _)| slow.contains(op));
     assert_eq!(Vec::from_iter(acks.map(|(_, store)| &**store)), ["store-3"; 10]);
-    assert_eq!(run.findings[0].awaited, [Place::Store(4), Place::Store(5)]);
+    assert_eq!(run.findings[0].store().awaited, [Place::Store(4), Place::Store(5)]);
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn a_client_that_keeps_a_former_leader_is_a_fault_of_its_own() {
     let run = Run::new(&script("", commands));
 
     assert_eq!(labels(&run), ["partition", "stale_leader"]);
-    assert!(run.findings[0].affected <= 40 + 15, "{}", run.headlines());
+    assert!(run.findings[0].impact.affected <= 40 + 15, "{}", run.headlines());
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn one_cause_on_two_stores_at_two_times_is_two_findings() {
     };
     let run = Run::new(&script("", &format!("{}; {}", pause(2, 80), pause(3, 60))));
 
-    let found: Vec<_> = run.findings.iter().map(|it| (&*it.headline, it.affected)).collect();
+    let found: Vec<_> = run.findings.iter().map(|it| (&*it.headline, it.impact.affected)).collect();
     assert_eq!(
         found,
         [
@@ -93,7 +93,7 @@ fn the_wait_for_a_retry_is_no_time_in_transit() {
         let finding = first("renew-by-tick=on", &commands);
 
         assert_eq!(
-            (finding.label, finding.wait_state),
+            (finding.label, finding.store().wait_state),
             ("read_index_late", Some(WaitState::NoAnswer))
         );
         assert_eq!(finding.headline.contains("response"), message.contains("Resp"), "{finding:?}");
@@ -115,7 +115,7 @@ fn an_outage_of_a_store_that_serves_reads_is_a_finding_without_requests() {
     };
 
     let run = outage(3);
-    assert_eq!((labels(&run), run.findings[0].affected), (vec!["member_down"], 0));
+    assert_eq!((labels(&run), run.findings[0].impact.affected), (vec!["member_down"], 0));
     assert_eq!(labels(&outage(2)), [""; 0], "no read went to store 2");
 }
 
@@ -135,7 +135,7 @@ fn a_response_that_is_lost_after_the_quorum_is_no_quorum_wait() {
         "run 200ms; hold MsgReadIndexResp n1->n3; repeat 50ms for 200ms read n3 k replica; run 3s";
     let finding = first("", commands);
 
-    assert_eq!(finding.wait_state, Some(WaitState::NoAnswer), "{finding:?}");
+    assert_eq!(finding.store().wait_state, Some(WaitState::NoAnswer), "{finding:?}");
 }
 
 #[test]
@@ -158,7 +158,7 @@ fn a_leader_that_steps_down_after_its_fault_has_one_finding() {
 fn a_former_leader_behind_a_slow_link_has_no_outage() {
     // The leader is cut off and replaced. Then its incoming messages take 368 ms.
     let run = Run::new(&Scenario::generate(61784).script());
-    assert!(run.findings.iter().all(|finding| finding.affected > 0), "{}", run.headlines());
+    assert!(run.findings.iter().all(|finding| finding.impact.affected > 0), "{}", run.headlines());
 }
 
 #[test]
@@ -167,7 +167,7 @@ fn an_ack_without_a_quorum_does_not_end_a_quorum_wait() {
     let commands = "slow n1<->n3 20ms; cut n1,n3<->n2,n4,n5; run 10ms; read n3 k replica; run 1s";
     let finding = first("voters=5 lease=5ms deadline=70ms", commands);
 
-    assert_eq!(finding.wait_state, Some(WaitState::NoAnswer), "{finding:?}");
+    assert_eq!(finding.store().wait_state, Some(WaitState::NoAnswer), "{finding:?}");
 }
 
 #[test]
@@ -197,7 +197,10 @@ fn an_election_before_a_crash_is_not_in_its_chain() {
 #[test]
 fn reads_that_are_refused_at_once_have_an_exit_and_no_wait() {
     let finding = first("", "transfer n2; run 200ms; repeat 10ms for 400ms read n1 k");
-    assert_eq!((finding.exit.as_deref(), finding.wait_state), (Some("not_leader"), None));
+    assert_eq!(
+        (finding.store().exit.as_deref(), finding.store().wait_state),
+        (Some("not_leader"), None)
+    );
 }
 
 #[test]

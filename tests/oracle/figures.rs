@@ -88,7 +88,7 @@ fn first_duration_ns(text: &str) -> Option<f64> {
 fn has_true_counts(claim: &Claim<'_>) -> bool {
     let Claim { finding, requests, .. } = claim;
     if requests.is_empty() {
-        return finding.affected == 0;
+        return finding.impact.affected == 0;
     }
 
     let line = &finding.evidence[0];
@@ -220,7 +220,7 @@ fn false_quorums(scenario: &Scenario, run: &Run) -> Vec<String> {
 
     for (finding, operations) in run.findings.iter().zip(&run.requests) {
         let voters = (1..=scenario.voters + 2)
-            .filter(|id| finding.awaited.contains(&Place::Store(*id as i64)));
+            .filter(|id| finding.store().awaited.contains(&Place::Store(*id as i64)));
         let awaited = Vec::from_iter(voters);
         if awaited.iter().any(|store| *store > scenario.voters) {
             wrong.push(format!("a learner is awaited: {}", describe(finding)));

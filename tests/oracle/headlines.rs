@@ -11,7 +11,7 @@ fn findings(world: &str, commands: &str) -> Vec<Finding> {
 }
 
 fn counted(findings: &[Finding]) -> Vec<(&str, u64)> {
-    findings.iter().map(|finding| (&*finding.headline, finding.affected)).collect()
+    findings.iter().map(|finding| (&*finding.headline, finding.impact.affected)).collect()
 }
 
 #[test]
@@ -71,5 +71,5 @@ fn a_partition_stands_before_the_stale_leader_that_it_caused() {
         "load: repeat 10ms for 3s read n1 k; run 500ms; cut n3,n4,n5->n1; run 400ms; heal",
     );
     assert_eq!(Vec::from_iter(found.iter().map(|it| it.label)), ["partition", "stale_leader"]);
-    assert!(found[1].affected > found[0].affected);
+    assert!(found[1].impact.affected > found[0].impact.affected);
 }

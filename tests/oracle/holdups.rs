@@ -163,7 +163,7 @@ fn a_fault_of_all_stores_is_one_finding_without_requests() {
         let run = Run::new(&script("tick=100ms lease=850ms renew-by-tick=on", &commands));
         let headlines = Vec::from_iter(run.findings.iter().map(|it| &*it.headline));
         assert_eq!(headlines, [headline]);
-        assert_eq!(marked_in_timeline(&run), run.findings[0].affected);
+        assert_eq!(marked_in_timeline(&run), run.findings[0].impact.affected);
 
         let mut lanes = run.timeline.lanes.iter().filter(|lane| lane.is_at_fault());
         assert!(lanes.all(|lane| lane.fault == headline), "{:?}", run.timeline.lanes);
@@ -194,8 +194,11 @@ fn noise_changes_neither_the_store_nor_the_period_of_a_fault() {
     let run = Run::new(&script(world, &format!("{fault}; {noise}")));
     let beside = &run.findings[0];
     assert_eq!((&beside.headline, &beside.windows_ns), (&alone.headline, &alone.windows_ns));
-    assert_eq!((beside.affected, run.requests[0].len() as u64), (alone.affected, alone.affected));
-    assert_eq!(marked_in_timeline(&run), alone.affected);
+    assert_eq!(
+        (beside.impact.affected, run.requests[0].len() as u64),
+        (alone.impact.affected, alone.impact.affected)
+    );
+    assert_eq!(marked_in_timeline(&run), alone.impact.affected);
 }
 
 #[test]
@@ -207,5 +210,5 @@ fn a_long_fault_takes_no_healthy_read() {
         reads(1500),
         reads(400)
     );
-    assert_eq!(first("renew-by-tick=on", &commands).affected, 150);
+    assert_eq!(first("renew-by-tick=on", &commands).impact.affected, 150);
 }

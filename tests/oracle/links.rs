@@ -72,7 +72,7 @@ fn faults_of_the_two_directions_at_two_times_are_two_findings() {
 fn all_equally_slow_links_are_at_fault() {
     let finding = first("voters=5", &format!("slow n1->n3,n4,n5 12ms; {LEADER_READS}; run 1s"));
     assert_eq!(finding.headline, "network delay from store 1 to stores 3, 4 and 5");
-    assert_eq!((&*links(&finding), &finding.awaited[..]), ("1->3,1->4,1->5", &[][..]));
+    assert_eq!((&*links(&finding), &finding.store().awaited[..]), ("1->3,1->4,1->5", &[][..]));
 
     let finding = first(WORLD, &format!("slow n1<->n3 6ms; {FOLLOWER_READS}; run 1s"));
     assert_eq!(finding.headline, "network delay between store 1 and store 3");
@@ -101,8 +101,8 @@ fn a_store_that_missed_a_split_refuses_because_of_its_partition() {
         WORLD,
         &format!("isolate n3; run 20ms; split r1 at g; run 5ms; {FOLLOWER_READS}; heal; run 1s"),
     );
-    assert_eq!((finding.label, finding.affected), ("partition", 40));
-    assert_eq!(finding.wait_state, None::<WaitState>);
+    assert_eq!((finding.label, finding.impact.affected), ("partition", 40));
+    assert_eq!(finding.store().wait_state, None::<WaitState>);
 }
 
 #[test]

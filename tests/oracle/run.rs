@@ -221,5 +221,5 @@ pub(crate) fn operations(traces: &TraceSet) -> BTreeMap<TraceId, OpId> {
 }
 
 pub(crate) fn describe(finding: &Finding) -> String {
-    format!("[{}] {} ({} requests)", finding.label, finding.headline, finding.affected)
+    format!("[{}] {} ({} requests)", finding.label, finding.headline, finding.impact.affected)
 }

@@ -38,7 +38,7 @@ fn a_follower_that_is_cut_off_has_no_election_in_its_chain() {
     let finding = first("", CUT_OFF);
     assert_eq!(finding.headline, "network partition: store 3 was cut off from store 1");
     assert!(finding.chain_line().unwrap().contains("then no known leader on store 3, then"));
-    assert!(!finding.chain.contains(&"leader_change".to_owned()));
+    assert!(!finding.store().chain.contains(&"leader_change".to_owned()));
 }
 
 #[test]

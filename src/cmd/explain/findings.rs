@@ -98,7 +98,7 @@ pub(super) fn without_request(document: &mut Document, analysis: &Analysis) {
     let Some(finding) = analysis.report().first_finding() else { return };
     document.summary(["no logged request belongs to the first finding".to_owned()]);
     findings::headline(document, finding);
-    for line in &finding.cited {
+    for line in &finding.store().cited {
         document.item(line.to_string());
     }
 

@@ -49,9 +49,9 @@ fn has_store(asked: &Asked) -> bool {
 
 fn report_preliminary(
     name: &str,
-    PreliminaryResult { reason, fetched, requests, .. }: PreliminaryResult<'_>,
+    PreliminaryResult { finding, fetched, requests, .. }: PreliminaryResult<'_>,
 ) {
-    let sentence = &reason.sentence;
+    let sentence = finding.sentence();
     note!("{name}: preliminary, from {fetched} of {requests} requests: {sentence}");
 }
 

@@ -330,7 +330,7 @@ fn found_causes(analysis: &Analysis) -> Vec<score::FoundCause> {
     let mut found = Vec::new();
     for (cause, _) in causes {
         let findings = analysis.report().findings.iter().filter(|it| it.cause == Some(cause));
-        let chain = findings.flat_map(|finding| finding.chain.iter().cloned()).collect();
+        let chain = findings.flat_map(|finding| finding.store().chain.iter().cloned()).collect();
         found.push(score::FoundCause { label: cause.as_str().to_owned(), chain });
     }
     found
@@ -339,7 +339,7 @@ fn found_causes(analysis: &Analysis) -> Vec<score::FoundCause> {
 /// A finding's scoring label: `region=eu-2`, `items>=` without its threshold, or
 /// `repeated_calls: stock SELECT stock`.
 fn score_label(finding: &Finding) -> String {
-    match &finding.predicate {
+    match &finding.service().predicate {
         _ if finding.kind != ReasonKind::Attribute => {
             format!("{}: {}", finding.kind.as_str(), finding.subject())
         }

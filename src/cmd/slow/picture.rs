@@ -75,7 +75,7 @@ pub(crate) fn draw(
 /// Whether a finding is about certain moments. A stall hits whatever code runs, so a call flow cannot
 /// show it.
 fn is_about_time(finding: &Finding) -> bool {
-    finding.window.is_some() || finding.pattern == Some(Pattern::Standstill)
+    finding.service().window.is_some() || finding.service().pattern == Some(Pattern::Standstill)
 }
 
 pub(super) fn write_timeline(path: &Path, incident: &Incident) -> Result<()> {

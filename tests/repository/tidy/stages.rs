@@ -43,7 +43,7 @@ const STEPS: [&str; 8] = [
     ".log_report(",
     ".compare_with(",
     ".explain_few(",
-    ".set_findings(",
+    ".findings = ",
 ];
 
 /// Returns the rules that a file breaks.

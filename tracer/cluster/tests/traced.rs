@@ -190,7 +190,7 @@ async fn a_stopped_leader_is_named_beside_a_logger() {
     read(&cluster, 30).await;
 
     let finding = finding(cluster.stop().await.unwrap(), "member_down", 1);
-    assert_eq!(finding.chain, ["member_down", "leader_change"]);
+    assert_eq!(finding.store().chain, ["member_down", "leader_change"]);
 }
 
 #[cfg(feature = "otlp")]
@@ -286,7 +286,7 @@ async fn a_hung_disk_of_the_leader_is_named_and_not_its_election() {
     drop(write.await.unwrap());
 
     let finding = finding(cluster.stop().await.unwrap(), "disk_sync", 1);
-    assert!(finding.chain.len() > 1, "{finding:?}");
+    assert!(finding.store().chain.len() > 1, "{finding:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -306,7 +306,7 @@ async fn an_isolated_follower_is_named_without_an_election() {
     client.read(b"key", follower).await.unwrap();
 
     let finding = finding(cluster.stop().await.unwrap(), "partition", 3);
-    assert!(!finding.chain.contains(&"leader_change".to_owned()), "{finding:?}");
+    assert!(!finding.store().chain.contains(&"leader_change".to_owned()), "{finding:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -322,7 +322,7 @@ async fn a_read_that_waits_for_the_successor_of_a_stopped_leader_is_one_request(
     assert_eq!((reads.requests, reads.failed), (60, 0));
 
     let finding = finding(traces, "member_down", 1);
-    assert_eq!(finding.chain, ["member_down", "leader_change"]);
+    assert_eq!(finding.store().chain, ["member_down", "leader_change"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -46,7 +46,7 @@ fn explain(
 
 fn summarize(explained: &Totals) -> Summary {
     let (durations, reasons) = (explained.paths.durations(), explained.paths.reasons());
-    let first = reasons.reasons.first();
+    let first = reasons.current().next();
     Summary {
         totals: Sums {
             requests: durations.count(),
@@ -54,7 +54,8 @@ fn summarize(explained: &Totals) -> Summary {
             p50_p99_ns: [0.5, 0.99].map(|quantile| durations.quantile_ns(quantile)),
         },
         slow: reasons.slow,
-        first_finding: first.map(|reason| format!("{}: {}", reason.kind.as_str(), reason.what)),
+        first_finding: first
+            .map(|reason| format!("{}: {}", reason.kind.as_str(), reason.subject())),
     }
 }
 

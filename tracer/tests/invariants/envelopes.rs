@@ -277,7 +277,8 @@ fn answer(
     let counts = (breakdown.input.spans, breakdown.reads.logged, breakdown.writes.logged);
     let members = breakdown.logs.as_ref().map(|logs| (&logs.members, logs.dumps));
     let findings = analysis.report().findings.iter().map(|found| {
-        let Finding { headline, confidence, affected, excess_ns, at_fault, .. } = found;
+        let Finding { headline, confidence, impact, at_fault, .. } = found;
+        let (affected, excess_ns) = (impact.affected, impact.excess_ns);
         format!("{headline} {confidence} {affected} {excess_ns} {at_fault:?}")
     });
     Ok(findings.chain([format!("{counts:?} {members:?}")]).collect())

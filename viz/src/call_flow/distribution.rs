@@ -63,7 +63,7 @@ pub(super) struct Call {
 /// Measures the spans `named`.
 pub(super) fn calls(finding: &Finding, assembly: &Assembly<'_>, named: &[usize]) -> Vec<Call> {
     let spans = &assembly.traces().spans;
-    let test = |at: usize| test(finding.predicate.as_ref()?, assembly, at);
+    let test = |at: usize| test(finding.service().predicate.as_ref()?, assembly, at);
     let with_predicate: HashSet<TraceId> = (0..spans.len())
         .filter(|at| test(*at) == Some(true))
         .map(|at| spans[at].trace_id)
@@ -72,7 +72,7 @@ pub(super) fn calls(finding: &Finding, assembly: &Assembly<'_>, named: &[usize])
     let call = |&at: &usize| {
         let trace_has_predicate = with_predicate.contains(&spans[at].trace_id);
         let of_callee = || assembly.children(at).iter().find_map(|child| test(*child));
-        let is_in_window = finding.window.is_some_and(|window| {
+        let is_in_window = finding.service().window.is_some_and(|window| {
             let callers = std::iter::successors(Some(at), |at| assembly.parent(*at));
             let root = callers.take(MAX_DEPTH).last().unwrap_or(at);
             (window.since_ns..=window.until_ns.unwrap_or(u64::MAX)).contains(&spans[root].start_ns)
@@ -101,15 +101,19 @@ pub(super) fn of_calls(finding: &Finding, calls: &[Call]) -> Option<Distribution
         return by(PlotKind::OverTime, ["succeeded", "failed"], |call| call.has_failed);
     }
 
-    let by_predicate = finding.predicate.as_ref().and_then(|predicate| {
-        let kind = if finding.window.is_some() { PlotKind::OverTime } else { PlotKind::Histograms };
+    let by_predicate = finding.service().predicate.as_ref().and_then(|predicate| {
+        let kind = if finding.service().window.is_some() {
+            PlotKind::OverTime
+        } else {
+            PlotKind::Histograms
+        };
         let names = ["others", &predicate.to_string()];
         // The same key may have another value on the call than on the request's root.
         by(kind, names, |call| call.has_predicate)
             .or_else(|| by(kind, names, |call| call.trace_has_predicate))
     });
     by_predicate.or_else(|| {
-        let window = finding.window?;
+        let window = finding.service().window?;
         let others = if window.until_ns.is_some() { "other times" } else { "before" };
         by(PlotKind::OverTime, [others, &window.to_string()], |call| call.is_in_window)
     })

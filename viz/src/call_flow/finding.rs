@@ -22,7 +22,7 @@ pub(super) const MAX_MARKED: usize = 3;
 /// Otherwise it only names the largest step or gap, which every healthy run has too.
 pub(super) fn is_shown(finding: &Finding) -> bool {
     let is_largest_part =
-        matches!(finding.pattern, None | Some(Pattern::OnTheWay | Pattern::Queue));
+        matches!(finding.service().pattern, None | Some(Pattern::OnTheWay | Pattern::Queue));
     finding.is_current() && !(finding.basis == Basis::OneTrace && is_largest_part)
 }
 
@@ -32,7 +32,7 @@ pub(super) fn culprit(
     assembly: &Assembly<'_>,
     scope: &Scope<'_>,
 ) -> Option<usize> {
-    let trace = finding.culprits.first()?;
+    let trace = finding.service().culprits.first()?;
     let mut spans = scope.spans.iter().copied();
     spans.find(|at| {
         assembly.traces().spans[*at].trace_id == *trace && assembly.parent(*at).is_none()
@@ -108,20 +108,22 @@ pub(super) fn mark(
     culprit: Option<NodeId>,
 ) {
     marked.truncate(MAX_MARKED);
-    let note = match &finding.predicate {
+    let note = match &finding.service().predicate {
         Some(predicate) => format!("{}: {predicate}", finding.label),
         None => finding.label.to_owned(),
     };
     match culprit {
         // All entry points of a stalled service are victims of the one that blocks it.
-        Some(culprit) if finding.pattern == Some(Pattern::Standstill) => {
+        Some(culprit) if finding.service().pattern == Some(Pattern::Standstill) => {
             graph.node_mut(culprit).add_note(format!("ran during the {note}"));
             marked = vec![culprit];
         }
         culprit => {
             marked.iter().for_each(|id| graph.node_mut(*id).add_note(note.clone()));
             // The request ahead in a queue is no different from those behind it.
-            if let Some(culprit) = culprit.filter(|_| finding.pattern == Some(Pattern::HeldLock)) {
+            if let Some(culprit) =
+                culprit.filter(|_| finding.service().pattern == Some(Pattern::HeldLock))
+            {
                 graph.node_mut(culprit).add_note("holds the lock".to_owned());
                 graph.emphasis.pinned.insert(culprit);
             }

@@ -48,7 +48,7 @@ pub(super) fn own_nodes<N: Copy + Ord>(
 
     // If a node is slow in every request, as in an N+1 or after a baseline, its spread shows no lost time.
     let lost_ns: u128 = nodes.iter().map(|(_, time)| time.lost_ns).sum();
-    let shows_loss = lost_ns > u128::from(finding.excess_ns) / MIN_SHARE_DIVISOR;
+    let shows_loss = lost_ns > u128::from(finding.impact.excess_ns) / MIN_SHARE_DIVISOR;
     let is_by_loss = shows_loss && has_operation && failures.is_empty();
     let harm_ns = |time: &NodeTime| if is_by_loss { time.lost_ns } else { time.total_ns };
     nodes.sort_by_key(|(_, time)| Reverse(harm_ns(time)));
@@ -83,7 +83,7 @@ impl NodeTime {
         // The lower quartile is usual even if most requests are slow.
         let quartile = times_ns.len() / 4;
         let usual_ns = *times_ns.select_nth_unstable(quartile).1;
-        let least_ns = u128::from(finding.excess_ns / finding.affected.max(1) / 2);
+        let least_ns = u128::from(finding.impact.excess_ns / finding.impact.affected.max(1) / 2);
 
         let excess_ns = times_ns.iter().map(|ns| ns.saturating_sub(usual_ns));
         NodeTime {

@@ -69,7 +69,8 @@ impl<'a> RequestFlow<'a> {
         roots.retain(|(at, _)| affected.contains(&spans[*at].trace_id));
 
         let tree = &self.program.tree;
-        let wait_of = |root| finding.wait_state.and_then(|it| tree.wait_of(root, wait_label(it)));
+        let wait_of =
+            |root| finding.store().wait_state.and_then(|it| tree.wait_of(root, wait_label(it)));
         let roots = BTreeSet::from_iter(roots.into_iter().map(|(_, root)| root));
         let named = roots.into_iter().map(|root| wait_of(root).unwrap_or(root));
         self.marked.extend(named.min_by_key(|id| Reverse(tree.total_time_ns(*id))));

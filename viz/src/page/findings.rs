@@ -2,7 +2,7 @@
 
 use foldhash::HashMap;
 use raftlens_tracer::analysis::{Analysis, Finding, Pattern};
-use raftlens_tracer::internal::analysis::figures::{Breakdown, Reason, RequestLimit};
+use raftlens_tracer::internal::analysis::figures::{Breakdown, RequestLimit};
 use raftlens_tracer::internal::show::incident::summary;
 use raftlens_tracer::model::TraceId;
 
@@ -94,28 +94,27 @@ pub(super) fn to_page_findings<'a>(
         affected.sort();
         affected.dedup();
         let example = finding.examples.iter().find_map(|id| row_of.get(id).copied());
-        let is_stall = finding.pattern == Some(Pattern::Standstill);
-        let Reason { what, sentence, .. } = finding.to_reason();
+        let is_stall = finding.service().pattern == Some(Pattern::Standstill);
 
         PageFinding {
-            word: format!("{} {what}", finding.kind.as_str()),
+            word: format!("{} {}", finding.kind.as_str(), finding.subject()),
             label: finding.label,
             headline: &finding.headline,
             at_fault: &finding.at_fault,
-            sentence,
+            sentence: finding.sentence(),
             evidence: summary(finding).into_iter().chain(evidence(finding)).collect(),
             summary: summary(finding),
             size: finding.size(),
-            affected: finding.affected,
+            affected: finding.impact.affected,
             help: &finding.help,
-            key: finding.predicate.as_ref().map(|predicate| &*predicate.key),
-            culprit: (is_stall || !finding.culprits.is_empty()).then(|| Culprit {
+            key: finding.service().predicate.as_ref().map(|predicate| &*predicate.key),
+            culprit: (is_stall || !finding.service().culprits.is_empty()).then(|| Culprit {
                 is_stall,
                 service: &finding.component.service,
-                holders: finding.culprits.iter().map(ToString::to_string).collect(),
+                holders: finding.service().culprits.iter().map(ToString::to_string).collect(),
             }),
             example: example.or(affected.first().copied()),
-            since: finding.window.map(|window| window.since_ns.saturating_sub(base_ns)),
+            since: finding.service().window.map(|window| window.since_ns.saturating_sub(base_ns)),
             rows: delta_encode(&affected),
         }
     };
@@ -124,8 +123,9 @@ pub(super) fn to_page_findings<'a>(
 
 /// Returns the facts below a headline. A cited line has its node in place of the path of its file.
 fn evidence(finding: &Finding) -> Vec<String> {
-    if !finding.cited.is_empty() {
+    if !finding.store().cited.is_empty() {
         return finding
+            .store()
             .cited
             .iter()
             .map(|line| format!("{}: {}", line.node.name, line.text))

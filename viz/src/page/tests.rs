@@ -88,12 +88,12 @@ fn top_finding_matches_slow_and_lists_its_rows() {
     let mut pipeline = Pipeline::new(&Options::embedded());
     pipeline.add(shop(100));
     let explained = pipeline.finish();
-    let expected = &explained.paths.reasons().reasons[0];
+    let expected = explained.paths.reasons().current().next().unwrap();
     let mut page = Page::new("shop");
     page.add(shop(100));
     let overview = parse(&page.overview());
     let first = &overview["answers"][0];
-    assert_eq!(first["sentence"], *expected.sentence);
+    assert_eq!(first["sentence"], expected.sentence());
     assert_eq!(first["key"], "region");
     assert_eq!(first["rows"], serde_json::json!([3, 10, 10, 10, 10, 10, 10, 10, 10, 10]));
     assert_eq!(first["example"].as_u64().unwrap() % 10, 3);

@@ -96,7 +96,8 @@ pub(super) fn timeline<'a>(
 pub(super) fn diagram(page: &Content, request: &Request) -> Option<Diagram> {
     let batch = page.batch(request.batch).filter(|_| request.is_kept)?;
     let (id, findings) = (request.trace_id, &page.findings);
-    let mut culprits = findings.iter().flat_map(|found| found.examples.iter().zip(&found.culprits));
+    let mut culprits =
+        findings.iter().flat_map(|found| found.examples.iter().zip(&found.service().culprits));
     let culprit = culprits.find(|(example, _)| **example == id).map(|(_, culprit)| *culprit);
     let traces = batch.with_linked(id, culprit);
     let drawn = Sequence::from_spans(&batch.analysis, &assemble(&traces), id, &batch.work)?;

@@ -18,7 +18,6 @@ use crate::results::budget::Population;
 use crate::results::cause::Cause;
 use crate::results::evidence::NodeName;
 use crate::results::logs::{Diagnosis, LogReport, Occurrence, ReadBranch};
-use crate::results::reason::Reason;
 use crate::results::tables::{
     Difference, FailedCalls, LoggedWarning, NewError, Operation, RequestLimit, StateTotal,
 };
@@ -216,7 +215,7 @@ pub struct CauseSearch {
     /// The defects of the instrumentation.
     pub defects: Vec<Defect>,
     /// The findings in the flat form of the JSON field `reasons`.
-    pub reasons: Vec<Reason>,
+    pub reasons: Vec<serde_json::Value>,
 }
 
 /// What logs and metrics say about nodes, whether or not it explains a request.

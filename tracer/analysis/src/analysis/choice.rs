@@ -114,7 +114,7 @@ impl Analysis {
             candidates.max_by_key(|request| (self.lost_ns(request), Reverse(request.trace_id)))?;
 
         // A finding without measured time, such as an election, cannot be compared.
-        let (lost_ns, finding_ns) = (self.lost_ns(worst), finding.excess_ns);
+        let (lost_ns, finding_ns) = (self.lost_ns(worst), finding.impact.excess_ns);
         let why = WhyChosen::Outlier { lost_ns, finding_ns };
         (finding_ns > 0 && lost_ns > finding_ns).then_some(ChosenTrace { id: worst.trace_id, why })
     }

@@ -101,7 +101,8 @@ impl Analysis {
     /// Returns the examples of the findings with what blocked them, the longest trace, and an outlier.
     pub fn examples(&self) -> TraceIds {
         let findings = self.report.findings.iter();
-        let named = findings.flat_map(|finding| finding.examples.iter().chain(&finding.culprits));
+        let named =
+            findings.flat_map(|finding| finding.examples.iter().chain(&finding.service().culprits));
         let longest = self.requests.iter().max_by_key(|request| request.duration_ns);
 
         let mut traces: TraceIds = named.copied().collect();
@@ -119,7 +120,9 @@ impl Analysis {
 
         let mut traces: TraceIds = all.filter(|trace| is_sampled(*trace, rate)).collect();
         for finding in &self.report.findings {
-            traces.extend(finding.examples.first().into_iter().chain(finding.culprits.first()));
+            traces.extend(
+                finding.examples.first().into_iter().chain(finding.service().culprits.first()),
+            );
         }
         traces
     }

@@ -19,7 +19,6 @@ pub use crate::results::logs::{
     WarningGroup,
 };
 pub use crate::results::read_budget::{ReadBudget, ReadStage, StageTime};
-pub use crate::results::reason::Reason;
 pub use crate::results::statement::{RowTime, StatementRow, StatementTimes};
 pub use crate::results::tables::{Difference, GroupBy, Operation, RequestLimit, StateTotal};
 pub use crate::stats::regression_gate::WorseThan;

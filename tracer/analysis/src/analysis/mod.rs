@@ -61,8 +61,8 @@ pub use crate::results::changes::{Change, Unit};
 pub use crate::results::confidence::Confidence;
 pub use crate::results::estimate::Estimate;
 pub use crate::results::finding::{
-    Basis, Component, ComponentPart, Finding, Novelty, Pattern, Predicate, ReasonKind, RequestRate,
-    ShareOf, Test,
+    Basis, Component, ComponentPart, Details, Finding, Impact, Novelty, Pattern, Predicate,
+    ReasonKind, RequestRate, ServiceDetails, ShareOf, StoreDetails, Test,
 };
 pub use crate::results::gap::{Gap, GapKind};
 pub use crate::results::place::Place;

@@ -228,7 +228,7 @@ fn explains_much(finding: &Finding, reasons: &RequestReasons<'_>, p50_ns: Option
         row.service == component.service && is_name_of(&component.operation, &row.operation)
     };
     let named_ns: u64 = reasons.time.rows.iter().filter(is_named).map(|row| row.ns).sum();
-    named_ns.max(finding.excess_ns / finding.affected.max(1)) >= least_ns
+    named_ns.max(finding.impact.excess_ns / finding.impact.affected.max(1)) >= least_ns
 }
 
 fn only_request<'a>(traces: &'a TraceSet, name: Option<&str>) -> Option<(Assembly<'a>, usize)> {

@@ -148,7 +148,7 @@ fn search(found: &Reasons) -> CauseSearch {
         failures: found.failures.clone(),
         warnings: found.warnings.clone(),
         defects: found.defects.clone(),
-        reasons: found.reasons.clone(),
+        reasons: found.current().map(|finding| finding.to_reason()).collect(),
     }
 }
 

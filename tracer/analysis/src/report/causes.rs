@@ -28,7 +28,7 @@ pub(super) fn add_table(
 ) {
     let mut rest = table.total;
     for (index, finding) in report.findings.iter_mut().enumerate().filter(|pair| has(pair.1)) {
-        let Some(row) = finding.row.take().filter(|_| is_cause(finding)) else { continue };
+        let Some(row) = finding.impact.row.take().filter(|_| is_cause(finding)) else { continue };
 
         // Estimates from a sample can exceed the exact totals.
         let requests = row.requests.min(rest.requests);
@@ -60,30 +60,30 @@ pub(super) fn add_table(
 
 /// Whether a finding will have a row in its table.
 pub(super) fn has_row(finding: &Finding) -> bool {
-    finding.row.is_some() && is_cause(finding)
+    finding.impact.row.is_some() && is_cause(finding)
 }
 
 fn is_cause(finding: &Finding) -> bool {
-    finding.is_current() && finding.tag().is_some() && finding.share_of != ShareOf::AllTime
+    finding.is_current() && finding.tag().is_some() && finding.impact.share_of != ShareOf::AllTime
 }
 
 /// Makes the figures of findings those of their table.
 fn set_shares(findings: &mut [Finding], table: &CauseTable, has: &dyn Fn(&Finding) -> bool) {
     for (index, finding) in findings.iter_mut().enumerate().filter(|pair| has(pair.1)) {
-        finding.row = table.rows.iter().find(|row| row.finding == Some(index)).copied();
-        let lost_ns = match finding.row {
+        finding.impact.row = table.rows.iter().find(|row| row.finding == Some(index)).copied();
+        let lost_ns = match finding.impact.row {
             Some(row) => row.lost_ns,
             // Its requests lost more time to other causes, or were not slow.
             None if is_cause(finding) => 0,
-            None => finding.excess_ns,
+            None => finding.impact.excess_ns,
         };
 
         // In logs, events cost time too, such as the length of an election.
-        if !finding.basis.is_logged() && finding.share_of != ShareOf::AllTime {
-            finding.excess_ns = lost_ns;
+        if !finding.basis.is_logged() && finding.impact.share_of != ShareOf::AllTime {
+            finding.impact.excess_ns = lost_ns;
         }
-        if finding.share_of == ShareOf::ExcessTime {
-            finding.share = (lost_ns as f64 / table.total.lost_ns.max(1) as f64).min(1.0);
+        if finding.impact.share_of == ShareOf::ExcessTime {
+            finding.impact.share = (lost_ns as f64 / table.total.lost_ns.max(1) as f64).min(1.0);
         }
     }
 }
@@ -92,7 +92,7 @@ fn set_shares(findings: &mut [Finding], table: &CauseTable, has: &dyn Fn(&Findin
 pub(super) fn restore(report: &mut Report) {
     for row in report.causes.iter().flat_map(|table| &table.rows) {
         if let Some(finding) = row.finding.and_then(|index| report.findings.get_mut(index)) {
-            finding.row = Some(*row);
+            finding.impact.row = Some(*row);
         }
     }
     if !report.causes.is_empty() {
@@ -114,7 +114,7 @@ pub(super) fn restore(report: &mut Report) {
 
 /// Proposes a row from the counts of a finding whose requests are not at hand.
 pub(super) fn propose_counted_row(finding: &mut Finding) {
-    let requests = finding.counts.slow_with;
+    let requests = finding.impact.counts.slow_with;
     let failed = if finding.is_counted() { requests } else { 0 };
-    finding.row = Some(CauseRow::new(requests, failed, finding.excess_ns));
+    finding.impact.row = Some(CauseRow::new(requests, failed, finding.impact.excess_ns));
 }

@@ -14,7 +14,7 @@ use crate::detect::paths::path_totals::PathTotals;
 use crate::prepare::stored::{Export, Stored, StoredReport, migrate_places};
 use crate::report::causes::propose_counted_row;
 use crate::requests::reasons::Reasons;
-use crate::results::finding::Finding;
+use crate::results::finding::{Details, Finding};
 use crate::results::report::{Report, Scope};
 use crate::stats::significance::Counts;
 
@@ -68,7 +68,7 @@ pub(crate) fn restore(stored: &Stored, paths: &mut PathTotals) {
         // Without normal requests, the input cannot show what its other requests lost.
         (reasons.largest_unexplained, reasons.shared_unexplained) = (None, 0);
     }
-    reasons.set_findings(findings);
+    reasons.findings = findings;
 }
 
 /// Returns the findings that the traces of an export carry themselves, with their requests.
@@ -105,15 +105,17 @@ fn complete(report: &mut Report, export: &Export) {
 fn held_part(mut finding: Finding) -> Option<Finding> {
     let first = *finding.requests.first()?;
     let held = finding.requests.len() as u64;
-    let fraction = (held as f64 / finding.affected.max(1) as f64).min(1.0);
+    let fraction = (held as f64 / finding.impact.affected.max(1) as f64).min(1.0);
 
     finding.evidence.push("its latencies were measured in the source of the export".to_owned());
-    finding.excess_ns = (finding.excess_ns as f64 * fraction) as u64;
-    finding.affected = held;
-    finding.counts = Counts { slow_with: held, ..Counts::default() };
+    finding.impact.excess_ns = (finding.impact.excess_ns as f64 * fraction) as u64;
+    finding.impact.affected = held;
+    finding.impact.counts = Counts { slow_with: held, ..Counts::default() };
     if !finding.examples.iter().all(|example| finding.requests.contains(example)) {
         finding.examples = vec![first];
-        finding.culprits.clear();
+        if let Details::Service(details) = &mut finding.details {
+            details.culprits.clear();
+        }
     }
     Some(finding)
 }
@@ -123,30 +125,31 @@ fn recounted(findings: Vec<Finding>, all: &Reasons) -> Vec<Finding> {
     let mut merged: Vec<Finding> = Vec::new();
     for finding in findings {
         let same = merged.iter_mut().find(|known| {
-            (known.kind, &known.component, &known.predicate)
-                == (finding.kind, &finding.component, &finding.predicate)
+            (known.kind, &known.component, &known.service().predicate)
+                == (finding.kind, &finding.component, &finding.service().predicate)
         });
         let Some(known) = same else {
             merged.push(finding);
             continue;
         };
 
-        let each_ns = finding.excess_ns / finding.affected.max(1);
+        let each_ns = finding.impact.excess_ns / finding.impact.affected.max(1);
         let held: BTreeSet<TraceId> = known.requests.drain(..).chain(finding.requests).collect();
-        let added = (held.len() as u64).saturating_sub(known.affected);
-        known.excess_ns = known.excess_ns.saturating_add(each_ns.saturating_mul(added));
-        known.affected += added;
-        known.counts.slow_with += added;
+        let added = (held.len() as u64).saturating_sub(known.impact.affected);
+        known.impact.excess_ns =
+            known.impact.excess_ns.saturating_add(each_ns.saturating_mul(added));
+        known.impact.affected += added;
+        known.impact.counts.slow_with += added;
         known.requests = held.into_iter().collect();
         known.windows_ns.extend(finding.windows_ns);
     }
 
     for finding in &mut merged {
         let group = if finding.is_counted() { all.failed } else { all.slow };
-        finding.counts.slow = group.max(finding.counts.slow_with);
-        finding.counts.others = all.requests.saturating_sub(finding.counts.slow);
+        finding.impact.counts.slow = group.max(finding.impact.counts.slow_with);
+        finding.impact.counts.others = all.requests.saturating_sub(finding.impact.counts.slow);
         propose_counted_row(finding);
     }
-    merged.sort_by_key(|finding| Reverse((finding.is_counted(), finding.excess_ns)));
+    merged.sort_by_key(|finding| Reverse((finding.is_counted(), finding.impact.excess_ns)));
     merged
 }

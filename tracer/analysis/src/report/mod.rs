@@ -49,7 +49,7 @@ pub(crate) fn build(totals: &Totals, logged: Option<&LoggedFindings>) -> Report 
 
     let mut on_requests = paths.reasons().findings.clone();
     for finding in &mut on_requests {
-        finding.is_minor |= paths.background.has(finding);
+        finding.impact.is_minor |= paths.background.has(finding);
     }
 
     let mut findings = rank::rank([
@@ -59,8 +59,8 @@ pub(crate) fn build(totals: &Totals, logged: Option<&LoggedFindings>) -> Report 
     ]);
 
     for finding in &mut findings {
-        finding.period_ns = period_ns(&finding.windows_ns);
-        finding.estimate = finding.estimate.filter(|_| !paths.is_export);
+        finding.impact.period_ns = period_ns(&finding.windows_ns);
+        finding.impact.estimate = finding.impact.estimate.filter(|_| !paths.is_export);
 
         // The catalog's advice for services would fit any program, and in logs each store has its own.
         if finding.help.is_empty() && finding.is_on_store() && !finding.basis.is_logged() {
@@ -157,7 +157,9 @@ fn finding_in_logs(findings: &[Finding], explanation: &Explanation) -> Option<us
 
     // Metrics tell two faults with one cause apart.
     let is_same_place = |finding: &Finding| {
-        has_cause(finding) && finding.measured.is_some() && finding.at_fault == explanation.at_fault
+        has_cause(finding)
+            && finding.store().measured.is_some()
+            && finding.at_fault == explanation.at_fault
     };
     findings.iter().position(is_same_place).or_else(|| findings.iter().position(has_cause))
 }
@@ -178,7 +180,7 @@ fn finding_in_traces(
         // An outage has no requests, and may have the label of a finding that does.
         if kind != Some(explanation.id.fault_kind())
             || finding.basis != Basis::Traces
-            || finding.affected == 0
+            || finding.impact.affected == 0
         {
             continue;
         }
@@ -228,7 +230,7 @@ pub(crate) fn link_requests(report: &mut Report, requests: &mut [Request]) {
         .findings
         .iter()
         .enumerate()
-        .filter(|(_, finding)| !finding.is_on_store() || !finding.callers.is_empty())
+        .filter(|(_, finding)| !finding.is_on_store() || !finding.store().callers.is_empty())
     {
         let traces: BTreeSet<&TraceId> = finding.requests.iter().chain(&finding.examples).collect();
         for trace in traces {

@@ -101,7 +101,8 @@ fn join_same_time(weighted: &mut Vec<(Weight, Finding)>) {
 
     let finding = &mut weighted[traced].1;
     finding.headline = format!("{} (metrics: {})", finding.headline, named.headline);
-    let after_chain = if finding.chain.is_empty() { 0 } else { finding.evidence.len().min(2) };
+    let after_chain =
+        if finding.store().chain.is_empty() { 0 } else { finding.evidence.len().min(2) };
     finding.evidence.splice(after_chain..after_chain, named.evidence);
     finding.help = named.help;
     weighted.remove(at);
@@ -117,7 +118,7 @@ fn is_same_time(named: &Finding, traced: &Finding) -> bool {
             matches!(
                 named.cause,
                 Some(Cause::StoreQueue | Cause::Admission | Cause::Authentication)
-            ) && named.excess_ns / 2 <= traced.excess_ns
+            ) && named.impact.excess_ns / 2 <= traced.impact.excess_ns
         }
         _ => false,
     };
@@ -127,17 +128,17 @@ fn is_same_time(named: &Finding, traced: &Finding) -> bool {
         && traced.is_current()
         && is_specific
         && is_concurrent
-        && named.excess_ns >= traced.excess_ns / 2
+        && named.impact.excess_ns >= traced.impact.excess_ns / 2
 }
 
 /// Whether the traces show that etcd's caller stalled while it logged waits for etcd. A stalled
 /// process books the stall to whatever call was in flight, so its log cannot be taken at its word.
 fn is_caller_stall(logged: &Finding, traced: &Finding) -> bool {
     matches!(logged.cause, Some(Cause::QuorumSlow | Cause::QuorumNetwork | Cause::Unknown))
-        && traced.pattern == Some(Pattern::Standstill)
+        && traced.service().pattern == Some(Pattern::Standstill)
         && traced.is_current()
         && !traced.component.service.contains(ETCD)
-        && traced.excess_ns >= logged.excess_ns / 2
+        && traced.impact.excess_ns >= logged.impact.excess_ns / 2
         && overlap(logged, traced)
 }
 
@@ -148,7 +149,7 @@ fn overlap(first: &Finding, second: &Finding) -> bool {
 
 fn weight(finding: &Finding) -> Weight {
     let is_unspecific =
-        finding.share_of == ShareOf::AllTime || finding.cause == Some(Cause::Unknown);
+        finding.impact.share_of == ShareOf::AllTime || finding.cause == Some(Cause::Unknown);
     let tier = match finding.basis {
         _ if !finding.is_current() => Tier::Preexisting,
         _ if finding.is_guideline() => Tier::Guideline,
@@ -156,16 +157,20 @@ fn weight(finding: &Finding) -> Weight {
         Basis::Events => Tier::Events,
         _ => Tier::LostTime,
     };
-    Weight { tier, time_ns: finding.confidence.discount(finding.excess_ns.max(finding.harm_ns)) }
+    Weight {
+        tier,
+        time_ns: finding.confidence.discount(finding.impact.excess_ns.max(finding.impact.harm_ns)),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::results::confidence::Confidence;
+    use crate::results::finding::Impact;
 
     fn finding(label: &'static str, basis: Basis, excess_ns: u64) -> Finding {
-        Finding { label, basis, excess_ns, confidence: Confidence::Likely, ..Finding::empty() }
+        let impact = Impact { excess_ns, ..Impact::default() };
+        Finding { label, basis, impact, confidence: Confidence::Likely, ..Finding::empty() }
     }
 
     fn labels(proposals: [Vec<Finding>; 3]) -> Vec<&'static str> {

@@ -10,7 +10,6 @@ use crate::prepare::defects::Defect;
 use crate::results::budget::Budget;
 use crate::results::cause_table::LargestStep;
 use crate::results::finding::Finding;
-use crate::results::reason::Reason;
 use crate::results::tables::{FailedCalls, LoggedWarning, NewError, RequestLimit};
 
 /// The report on all requests.
@@ -39,8 +38,6 @@ pub struct Reasons {
     pub new_errors: Vec<NewError>,
     /// The defects of the instrumentation, whose time is in no figure.
     pub defects: Vec<Defect>,
-    /// The flat form of the findings, without those already in the baseline.
-    pub reasons: Vec<Reason>,
     /// The slow requests. Empty without
     /// `Retain::Requests`.
     #[serde(skip)]
@@ -63,11 +60,9 @@ pub struct Reasons {
 }
 
 impl Reasons {
-    /// Replaces the findings and their flat form.
-    pub fn set_findings(&mut self, findings: Vec<Finding>) {
-        let current = findings.iter().filter(|finding| finding.is_current());
-        self.reasons = current.map(Finding::to_reason).collect();
-        self.findings = findings;
+    /// Iterates over the findings that matter, and that the baseline does not have too.
+    pub fn current(&self) -> impl Iterator<Item = &Finding> {
+        self.findings.iter().filter(|finding| finding.is_current())
     }
 
     /// Redacts all text.
@@ -81,19 +76,6 @@ impl Reasons {
         }
         for warning in &mut self.warnings {
             [&mut warning.operation, &mut warning.message].into_iter().for_each(redact);
-        }
-        for reason in &mut self.reasons {
-            let Reason { what, sentence, also, evidence, changed, .. } = reason;
-            let operations = changed
-                .iter_mut()
-                .flat_map(|change| &mut change.parts)
-                .map(|part| &mut part.operation);
-            [what, sentence]
-                .into_iter()
-                .chain(also)
-                .chain(evidence)
-                .chain(operations)
-                .for_each(redact);
         }
         for error in &mut self.new_errors {
             [&mut error.operation, &mut error.message].into_iter().for_each(redact);

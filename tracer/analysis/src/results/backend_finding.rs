@@ -1,6 +1,6 @@
 //! The finding for an attribute value that only a backend's counts reveal.
 
-use super::finding::{Finding, Predicate, ReasonKind};
+use super::finding::{Details, Finding, Impact, Predicate, ReasonKind, ServiceDetails};
 use crate::results::cause_table::CauseRow;
 use crate::results::confidence::Confidence;
 use crate::results::label::FindingLabel;
@@ -15,11 +15,17 @@ impl Finding {
             label: FindingLabel::SlowSubset.as_str(),
             headline: format!("{slow} of the {all} requests with {predicate} are slow"),
             confidence: Confidence::Likely,
-            predicate: Some(predicate),
-            share: slow as f64 / counts.slow.max(1) as f64,
-            affected: slow,
-            counts,
-            row: Some(CauseRow::new(slow, 0, 0)),
+            impact: Impact {
+                share: slow as f64 / counts.slow.max(1) as f64,
+                affected: slow,
+                counts,
+                row: Some(CauseRow::new(slow, 0, 0)),
+                ..Impact::default()
+            },
+            details: Details::Service(ServiceDetails {
+                predicate: Some(predicate),
+                ..ServiceDetails::default()
+            }),
             ..Finding::empty()
         }
     }

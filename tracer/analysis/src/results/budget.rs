@@ -223,7 +223,7 @@ impl Budget {
             if finding.is_counted() {
                 continue;
             }
-            if self.population == Population::Requests && !finding.callers.is_empty() {
+            if self.population == Population::Requests && !finding.store().callers.is_empty() {
                 let is_raft_wait = |row: &&mut BudgetRow| {
                     row.component.operation.starts_with("raft.")
                         && row.excess_ns > self.excess_ns / 20
@@ -232,9 +232,10 @@ impl Budget {
                 continue;
             }
 
-            let is_limit = finding.pattern == Some(Pattern::ConcurrencyLimit);
+            let is_limit = finding.service().pattern == Some(Pattern::ConcurrencyLimit);
             let is_about = |row: &&mut BudgetRow| match row.wait_state {
                 Some(state) => finding
+                    .store()
                     .waits
                     .iter()
                     .any(|(waited, place)| *waited == state && *place == row.component.service),

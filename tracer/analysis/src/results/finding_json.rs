@@ -1,4 +1,4 @@
-//! The JSON form of the fields of a finding that serde cannot derive.
+//! The documented JSON of a finding, as far as serde cannot derive it.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -6,10 +6,85 @@ use std::sync::{Mutex, PoisonError};
 use raftlens_model::{TraceId, WaitState};
 use serde::de::IntoDeserializer as _;
 use serde::de::value::{Error, StrDeserializer};
-use serde::{Deserialize, Deserializer, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::{Value, json};
 
-use super::finding::{Pattern, ReasonKind};
+use super::finding::{Details, Finding, Pattern, ReasonKind, ServiceDetails, StoreDetails};
 use crate::results::cause::Cause;
+
+/// The details of a finding in JSON, which has the fields of both families in every finding.
+#[derive(Serialize, Deserialize)]
+pub(super) struct DetailsJson {
+    #[serde(flatten)]
+    store: StoreDetails,
+    #[serde(flatten)]
+    service: ServiceDetails,
+}
+
+impl From<Details> for DetailsJson {
+    fn from(details: Details) -> DetailsJson {
+        match details {
+            Details::Store(store) => {
+                let service =
+                    ServiceDetails { suspects: store.members.clone(), ..Default::default() };
+                DetailsJson { store, service }
+            }
+            Details::Service(service) => DetailsJson { store: StoreDetails::default(), service },
+        }
+    }
+}
+
+impl From<DetailsJson> for Details {
+    /// No field names the family, so it is that whose fields are set.
+    fn from(DetailsJson { store, service }: DetailsJson) -> Details {
+        if json!(store) == json!(StoreDetails::default()) {
+            return Details::Service(service);
+        }
+        Details::Store(StoreDetails { members: service.suspects, ..store })
+    }
+}
+
+impl Finding {
+    /// Returns the label and the headline.
+    pub fn sentence(&self) -> String {
+        format!("{}: {}", self.label, self.headline)
+    }
+
+    /// Returns its counts, its evidence and its advice, one line each.
+    pub fn lines(&self) -> Vec<String> {
+        let facts = self.evidence.iter().chain(&self.help).cloned();
+        self.describe_counts().into_iter().chain(facts).collect()
+    }
+
+    /// Returns it as an element of the JSON field `reasons`.
+    pub fn to_reason(&self) -> Value {
+        let ServiceDetails { also, window, parts, .. } = self.service();
+        let counts = &self.impact.counts;
+        let mut reason = json!({
+            "kind": self.kind,
+            "what": self.subject(),
+            "share": self.impact.share.clamp(0.0, 1.0),
+            "slow_with": counts.slow_with,
+            "slow": counts.slow,
+            "others_with": counts.others_with,
+            "others": counts.others,
+            "also": Vec::from_iter(also.iter().map(ToString::to_string)),
+            "sentence": self.sentence(),
+            "evidence": self.lines(),
+            "traces": Vec::from_iter(self.examples.iter().map(ToString::to_string)),
+            "confidence": self.confidence,
+        });
+
+        if self.kind == ReasonKind::Changed || window.is_some() || !parts.is_empty() {
+            reason["changed"] = json!({
+                "since_ns": window.map(|window| window.since_ns),
+                "until_ns": window.and_then(|window| window.until_ns),
+                "parts": parts,
+            });
+        }
+        reason
+    }
+}
 
 /// A trace id as a hexadecimal string.
 pub(super) mod hexadecimal_id {
@@ -79,9 +154,7 @@ impl Named for WaitState {
 
 /// An optional variant as its name. The name of a later version's variant is read as `None`.
 pub(crate) mod by_name {
-    use serde::Serialize as _;
-
-    use super::{Deserialize as _, Deserializer, Named, Serializer};
+    use super::{Deserialize as _, Deserializer, Named, Serialize as _, Serializer};
 
     pub(crate) fn serialize<T: Named, S: Serializer>(
         value: &Option<T>,
@@ -133,10 +206,9 @@ impl<'de> Deserialize<'de> for ReasonKind {
         let name = String::deserialize(input)?;
         let as_pattern: StrDeserializer<'_, Error> = name.as_str().into_deserializer();
         let patterns = Pattern::deserialize(as_pattern).map(ReasonKind::Pattern);
-        let of_metrics = Cause::OF_METRICS.iter().copied().map(ReasonKind::MetricCause);
         let causes = Cause::ALL.iter().copied().map(ReasonKind::Cause);
         let plain = [Attribute, OtherCalls, Failures, Changed, Traffic, Pause];
-        let mut kinds = plain.into_iter().chain(patterns).chain(of_metrics).chain(causes);
+        let mut kinds = plain.into_iter().chain(patterns).chain(causes);
         Ok(kinds.find(|kind| kind.as_str() == name).unwrap_or(SlowOperation))
     }
 }

@@ -27,7 +27,6 @@ pub mod parts;
 pub mod place;
 pub mod read_budget;
 pub(crate) mod read_modes;
-pub(crate) mod reason;
 pub(crate) mod report;
 pub mod statement;
 pub mod stores;

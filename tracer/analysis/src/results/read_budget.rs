@@ -92,6 +92,6 @@ impl ReadBudget {
 impl Finding {
     /// Returns the stages of TiKV's reads in its incident, for the most harmed kind of read first.
     pub fn read_budgets(&self) -> &[ReadBudget] {
-        self.measured.as_ref().map_or(&[], |incident| &incident.budgets)
+        self.store().measured.as_ref().map_or(&[], |incident| &incident.budgets)
     }
 }

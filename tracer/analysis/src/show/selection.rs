@@ -177,7 +177,7 @@ fn slow_traces(analysis: &Analysis, is_among: &dyn Fn(&TraceId) -> bool) -> Sele
 
     // A finding on services may delay requests that are not slow.
     let with_rows =
-        analysis.report().findings.iter().filter(|it| it.row.is_some() && !it.is_on_store());
+        analysis.report().findings.iter().filter(|it| it.impact.row.is_some() && !it.is_on_store());
     traces.extend(with_rows.flat_map(|finding| &finding.requests).filter(|trace| is_among(trace)));
     let count = traces.len();
 

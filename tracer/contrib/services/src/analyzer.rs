@@ -248,7 +248,7 @@ impl Analyzer {
         };
         report.new_errors = compare::new_errors::find(data);
         let drafts = drafts.into_iter().zip(&losses.counted);
-        report.set_findings(drafts.map(|(draft, counted)| draft.describe(&cx, counted)).collect());
+        report.findings = drafts.map(|(draft, counted)| draft.describe(&cx, counted)).collect();
         report
     }
 

@@ -78,7 +78,7 @@ pub fn is_mostly_slow(slow_with: f64, others_with: f64, overall: f64) -> bool {
 impl Census {
     /// Replaces the totals of `reasons`, and its findings with the corrected `findings` of the sample.
     pub(crate) fn apply(self, findings: Vec<Finding>, reasons: &mut Reasons) {
-        reasons.set_findings(self.correct(findings));
+        reasons.findings = self.correct(findings);
         reasons.requests = self.requests;
         reasons.slow = self.slow;
         reasons.failed = self.failed;
@@ -98,7 +98,7 @@ impl Census {
 
         let known: Vec<Predicate> = result
             .iter()
-            .flat_map(|finding| finding.predicate.iter().chain(&finding.also))
+            .flat_map(|finding| finding.service().predicate.iter().chain(&finding.service().also))
             .cloned()
             .collect();
         let rare = self
@@ -129,20 +129,20 @@ impl Census {
         if !holds(&counts) {
             // Request counts refute only a claim about requests: a call can be slow in requests
             // that stay below their threshold.
-            if finding.kind == ReasonKind::Attribute && holds(&finding.counts) {
+            if finding.kind == ReasonKind::Attribute && holds(&finding.impact.counts) {
                 return None;
             }
             finding.evidence.push(ESTIMATED.to_owned());
             return Some(finding);
         }
 
-        finding.counts = counts;
-        if let Some(row) = &mut finding.row {
+        finding.impact.counts = counts;
+        if let Some(row) = &mut finding.impact.row {
             row.requests = counts.slow_with;
             row.failed = if is_failure { counts.slow_with } else { 0 };
         }
         finding.evidence.extend(criterion.iter().map(|text| format!("counted as {text}")));
-        if finding.window.is_none() {
+        if finding.service().window.is_none() {
             finding.evidence.extend(onset(matches, &self.period_ns));
         }
         Some(finding)
@@ -205,7 +205,10 @@ mod tests {
         let result = census.correct(findings);
         let subjects: Vec<String> = result.iter().map(Finding::subject).collect();
         assert_eq!(subjects, ["region=eu", "region=call"]);
-        assert_eq!((result[0].counts.slow_with, result[0].counts.others_with), (900, 50));
+        assert_eq!(
+            (result[0].impact.counts.slow_with, result[0].impact.counts.others_with),
+            (900, 50)
+        );
         assert_eq!(result[1].evidence, [ESTIMATED]);
     }
 
@@ -220,7 +223,7 @@ mod tests {
 
         let result = census.correct(Vec::new());
         let [only] = &result[..] else { panic!("{result:?}") };
-        assert_eq!((only.subject().as_str(), only.counts.slow_with), ("region=a", 20));
+        assert_eq!((only.subject().as_str(), only.impact.counts.slow_with), ("region=a", 20));
         assert_eq!(only.evidence, ["nearly all of them since 2026-09-21 14:13:20 UTC"]);
     }
 }

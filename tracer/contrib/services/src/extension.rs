@@ -65,11 +65,11 @@ impl ServiceExtension for Rules {
 
         if let Some(whole) = whole.filter(|_| is_alone && paths.reasons().findings.is_empty()) {
             let report = paths.reasons_mut();
-            report.set_findings(findings_of_slowest(
+            report.findings = findings_of_slowest(
                 whole,
                 report.sampled.unwrap_or(report.requests),
                 report.budget.time_ns,
-            ));
+            );
         }
 
         let has_steps =
@@ -157,7 +157,7 @@ impl PathTotalsExt for PathTotals {
             mem::take(sample.reasons_mut());
 
         // A row keeps its part of the slow requests, unless the backend counts its own.
-        for row in findings.iter_mut().flat_map(|finding| &mut finding.row) {
+        for row in findings.iter_mut().flat_map(|finding| &mut finding.impact.row) {
             row.requests = row.requests.saturating_mul(census.slow) / slow.max(1);
             row.shared_requests = row.shared_requests.saturating_mul(census.slow) / slow.max(1);
         }

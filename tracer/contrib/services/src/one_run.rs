@@ -13,7 +13,7 @@ use raftlens_analysis::internal::requests::reasons::Reasons;
 use raftlens_analysis::internal::results::confidence::Confidence;
 use raftlens_analysis::internal::results::figures::{count, percent};
 use raftlens_analysis::internal::results::finding::{
-    Basis, ComponentPart, Finding, ReasonKind, ShareOf,
+    Basis, ComponentPart, Finding, Impact, ReasonKind, ShareOf,
 };
 use raftlens_analysis::internal::results::label::FindingLabel;
 use raftlens_analysis::internal::results::one_request::TimeReason;
@@ -37,11 +37,11 @@ pub(crate) fn explain_profile(traces: &TraceSet, reasons: &mut Reasons) {
         ReasonKind::Traffic => false,
         // Phases differ in their calls by design. In a loop, such as of frames, an extra call is a cause.
         ReasonKind::OtherCalls => !has_phases,
-        _ => !(has_phases && finding.window.is_some()),
+        _ => !(has_phases && finding.service().window.is_some()),
     });
 
     findings.extend(largest_operation(&assemble(traces), reasons));
-    reasons.set_findings(findings);
+    reasons.findings = findings;
 }
 
 /// Removes the findings that rest on the durations of single slices which cannot be paired. Their sum, and
@@ -58,9 +58,9 @@ pub(crate) fn remove_unpaired(traces: &TraceSet, reasons: &mut Reasons) {
             return true;
         }
         finding.evidence.clear();
-        finding.basis == Basis::OneTrace && finding.pattern.is_none()
+        finding.basis == Basis::OneTrace && finding.service().pattern.is_none()
     });
-    reasons.set_findings(findings);
+    reasons.findings = findings;
 }
 
 /// Returns the names of the async slices that overlap another of their name and ID. Nothing says which
@@ -112,10 +112,13 @@ fn largest_operation(assembly: &Assembly<'_>, reasons: &Reasons) -> Option<Findi
         confidence: Confidence::Possible,
         at_fault: row.component.place().into_iter().collect(),
         component: row.component.clone(),
-        excess_ns: row.time_ns,
-        share,
-        share_of: ShareOf::AllTime,
-        affected: traces.len() as u64,
+        impact: Impact {
+            excess_ns: row.time_ns,
+            share,
+            share_of: ShareOf::AllTime,
+            affected: traces.len() as u64,
+            ..Impact::default()
+        },
         evidence: largest_steps(&calls, calls.iter().map(|span| span.duration_ns())),
         examples: vec![calls[0].trace_id],
         requests: traces.into_iter().collect(),

@@ -146,14 +146,14 @@ impl ReadMap<'_> {
     /// has one kind of request, and of a large input only a sample.
     fn details(&self, finding: &Finding) -> Vec<String> {
         // Without a request, only the first line of the evidence says how large the fault was.
-        let extent = finding.evidence.first().filter(|_| finding.affected == 0).cloned();
+        let extent = finding.evidence.first().filter(|_| finding.impact.affected == 0).cloned();
         let chain = finding.chain_line().map(str::to_owned);
         let mut details =
             Vec::from_iter(extent.into_iter().chain(chain).chain(finding.remarks()).map(sentence));
 
-        let undrawn = finding.affected.saturating_sub(self.subject.count());
+        let undrawn = finding.impact.affected.saturating_sub(self.subject.count());
         if self.view() == View::Finding && undrawn > 0 {
-            let all = counted(finding.affected, "request");
+            let all = counted(finding.impact.affected, "request");
             details.push(format!(
                 "The finding has {all}, of which {} are drawn.",
                 units::count(self.subject.count())
@@ -176,7 +176,7 @@ impl ReadMap<'_> {
         if self.reference.failed() + self.subject.failed() > 0 {
             legend.push(format!("Failed {noun}s leave to the left."));
         }
-        if self.finding.is_some_and(|finding| finding.affected > 0) {
+        if self.finding.is_some_and(|finding| finding.impact.affected > 0) {
             legend.push("Orange marks the finding.".to_owned());
         }
         legend.push(match self.view() {

@@ -213,7 +213,7 @@ impl ReadMap<'_> {
 
     /// Returns the exit at which most of the finding's reads got the error that it explains.
     fn explained_exit(&self, finding: &Finding) -> Option<ReadMapRow> {
-        let error = finding.exit.as_deref()?;
+        let error = finding.store().exit.as_deref()?;
         let counts =
             self.subject.exits.iter().map(|(index, exit)| (exit.errors.count(error), *index));
         counts.filter(|(count, _)| *count > 0).max().map(|(_, index)| ReadMapRow::Exit(index))

@@ -200,7 +200,11 @@ impl<'a> ReadMap<'a> {
     /// Returns the wait that the finding explains in the drawn kind of request.
     fn explained_wait(&self) -> Option<WaitState> {
         let finding = self.finding?;
-        finding.read_wait_state.filter(|_| self.noun == "read").or(finding.wait_state)
+        finding
+            .store()
+            .read_wait_state
+            .filter(|_| self.noun == "read")
+            .or(finding.store().wait_state)
     }
 
     fn view(&self) -> View {

@@ -17,7 +17,9 @@ use crate::results::cause_table::{CauseRow, LargestStep};
 use crate::results::confidence::Confidence;
 use crate::results::estimate::Estimate;
 use crate::results::figures::count;
-use crate::results::finding::{Component, Finding, Novelty, ReasonKind};
+use crate::results::finding::{
+    Component, Details, Finding, Impact, Novelty, ReasonKind, StoreDetails,
+};
 use crate::results::gap::GapKind;
 use crate::results::label::FindingLabel;
 use crate::results::place::Place;
@@ -57,7 +59,7 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
 
     // Where sampled spans show a cause for some waits for a store, the others are probably alike.
     let specific = findings.iter().filter(|finding| {
-        finding.confidence > Confidence::Possible && finding.share >= MIN_NAMED_SHARE
+        finding.confidence > Confidence::Possible && finding.impact.share >= MIN_NAMED_SHARE
     });
     let named: Vec<Place> =
         specific.flat_map(|finding| &finding.at_fault).flat_map(Place::ends).cloned().collect();
@@ -68,11 +70,15 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
         let coarse = finding.cause_id().filter(|cause| cause.is_coarse());
         let of_writes = coarse.and_then(|cause| writes.causes.get(&CauseKey::traced(cause)));
         let harm_ns =
-            finding.harm_ns.saturating_sub(of_writes.map_or(0, |totals| totals.excess_ns));
+            finding.impact.harm_ns.saturating_sub(of_writes.map_or(0, |totals| totals.excess_ns));
         let is_vaguer =
             coarse.is_some() && finding.at_fault.first().is_some_and(|place| named.contains(place));
         let harm_ns = finding.confidence.discount(harm_ns);
-        (finding.cause == Some(Cause::Unknown), is_vaguer, Reverse((harm_ns, finding.affected)))
+        (
+            finding.cause == Some(Cause::Unknown),
+            is_vaguer,
+            Reverse((harm_ns, finding.impact.affected)),
+        )
     });
     raise_above_stale_leader(&mut findings);
     doubt_symptoms(&mut findings);
@@ -82,7 +88,7 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
     }
     findings.extend(placement::finding(reads));
 
-    if findings.iter().all(|finding| finding.novelty == Some(Novelty::Preexisting)) {
+    if findings.iter().all(|finding| finding.impact.novelty == Some(Novelty::Preexisting)) {
         findings.extend(regression(reads, Population::Reads));
         findings.extend(regression(writes, Population::Writes));
     }
@@ -112,7 +118,7 @@ fn raise_above_stale_leader(findings: &mut [Finding]) {
     let elections = [Cause::LeaderChange, Cause::NoLeader].map(Cause::as_str);
     let mut last_fault = None;
     for (at, finding) in findings.iter().enumerate().filter(|(at, _)| *at != stale) {
-        let mut labels = finding.chain.iter().map(String::as_str).chain([finding.label]);
+        let mut labels = finding.store().chain.iter().map(String::as_str).chain([finding.label]);
         let has_election = labels.any(|label| elections.contains(&label));
         if has_election && start_ns(finding) <= start_ns(&findings[stale]) {
             last_fault = last_fault.max(Some((start_ns(finding), at)));
@@ -137,11 +143,11 @@ fn doubt_symptoms(findings: &mut [Finding]) {
             .all(|window| !periods::touching(&first.windows_ns, window).is_empty());
         let is_nearby =
             finding.at_fault.iter().flat_map(Place::ends).any(|place| stores.contains(&place));
-        if is_concurrent && is_nearby && finding.excess_ns < first.excess_ns / 10 {
+        if is_concurrent && is_nearby && finding.impact.excess_ns < first.impact.excess_ns / 10 {
             finding.confidence = Confidence::Possible;
-            finding.estimate = None;
+            finding.impact.estimate = None;
             finding.evidence.insert(
-                1 + usize::from(!finding.chain.is_empty()),
+                1 + usize::from(!finding.store().chain.is_empty()),
                 format!("it occurs only during {}, and may be a symptom of that", first.label),
             );
         }
@@ -164,7 +170,7 @@ fn doubt_network(findings: &mut [Finding]) {
 
         network.confidence = Confidence::Possible;
         network.evidence.insert(
-            1 + usize::from(!network.chain.is_empty()),
+            1 + usize::from(!network.store().chain.is_empty()),
             format!("the input is a sample, so it may be more of {}", other.label),
         );
     }
@@ -259,25 +265,25 @@ fn finding(
     let headline = headline::headline(cause, &places, &at_fault);
 
     let mut finding = Finding::from_cause(key.cause, headline, totals.confidence());
-    finding.estimate = estimate.filter(|_| is_whole_cause);
-    finding.callers = callers;
+    finding.impact.estimate = estimate.filter(|_| is_whole_cause);
+    let mut details = StoreDetails { callers, ..StoreDetails::default() };
     if chain.is_some() {
-        finding.chain = chain_labels(key.cause, &parts);
+        details.chain = chain_labels(key.cause, &parts);
     }
     finding.at_fault = at_fault;
-    finding.verdicts = headline::verdicts(&totals);
+    details.verdicts = headline::verdicts(&totals);
     finding.windows_ns = totals.bursts.windows_ns();
-    finding.request_rate = load.and_then(|load| load.surge(&finding.windows_ns));
+    details.request_rate = load.and_then(|load| load.surge(&finding.windows_ns));
 
-    finding.waits = totals.main_waits();
+    details.waits = totals.main_waits();
     // A wait that is small beside those of the writes may be a main row of the reads' budget.
     for wait in parts.iter().flat_map(|part| part.totals.main_waits()) {
-        if !finding.waits.contains(&wait) {
-            finding.waits.push(wait);
+        if !details.waits.contains(&wait) {
+            details.waits.push(wait);
         }
     }
-    if let Some((state, place)) = finding.waits.first() {
-        finding.place = (!place.is_empty()).then(|| place.clone());
+    if let Some((state, place)) = details.waits.first() {
+        details.place = (!place.is_empty()).then(|| place.clone());
         finding.component = Component {
             service: place.clone(),
             operation: wait_label(*state).to_owned(),
@@ -285,35 +291,36 @@ fn finding(
         };
     }
 
-    finding.wait_state = totals.explained_wait();
+    details.wait_state = totals.explained_wait();
     let reads = parts.iter().find(|part| !part.all.are_writes);
-    finding.read_wait_state = reads
+    details.read_wait_state = reads
         .and_then(|it| it.totals.explained_wait())
-        .filter(|it| Some(*it) != finding.wait_state);
-    finding.exit = totals.exit();
+        .filter(|it| Some(*it) != details.wait_state);
+    details.exit = totals.exit();
 
     let is_at_fault = |voter: &Place| finding.at_fault.iter().any(|it| it.ends().contains(voter));
     let awaited = totals.awaited.keys().copied().map(Place::Store).filter(|it| !is_at_fault(it));
-    finding.awaited = awaited.collect();
-    finding.absent = finding.awaited.clone();
-    finding.absent.retain(|voter| voter.store_id().is_some_and(|id| totals.absent.contains(&id)));
+    details.awaited = awaited.collect();
+    details.absent = details.awaited.clone();
+    details.absent.retain(|voter| voter.store_id().is_some_and(|id| totals.absent.contains(&id)));
+    finding.details = Details::Store(details);
 
-    finding.novelty = novelty(key, &parts);
-    finding.excess_ns = totals.excess_ns;
-    finding.max_ns = totals.max_ns;
+    finding.impact.novelty = novelty(key, &parts);
+    finding.impact.excess_ns = totals.excess_ns;
+    finding.impact.max_ns = totals.max_ns;
 
     // A client that cancels a request has not been failed.
     let failures = if cause == Cause::Cancelled { 0 } else { totals.failed };
     let shortfall_ns = failures.saturating_mul(failure_ns).saturating_sub(totals.failed_excess_ns);
-    finding.harm_ns = totals.excess_ns.saturating_add(shortfall_ns);
-    finding.share = (totals.excess_ns as f64 / all_excess_ns.max(1.0)).min(1.0);
-    finding.affected = totals.count;
-    finding.row = Some(CauseRow::new(totals.count, totals.failed, totals.excess_ns));
+    finding.impact.harm_ns = totals.excess_ns.saturating_add(shortfall_ns);
+    finding.impact.share = (totals.excess_ns as f64 / all_excess_ns.max(1.0)).min(1.0);
+    finding.impact.affected = totals.count;
+    finding.impact.row = Some(CauseRow::new(totals.count, totals.failed, totals.excess_ns));
     let total = |value: fn(&ReadTotals) -> usize| {
         parts.iter().map(|part| value(part.all) as u64).sum::<u64>()
     };
     let (slow, all) = (total(ReadTotals::slow_count), total(ReadTotals::request_count));
-    finding.counts =
+    finding.impact.counts =
         Counts { slow_with: totals.count, slow, others_with: 0, others: all.saturating_sub(slow) };
 
     let failed =
@@ -411,19 +418,23 @@ fn regression(totals: &ReadTotals, population: Population) -> Option<Finding> {
         label: FindingLabel::Regression.as_str(),
         headline: format!("{} adds {added} to the average {noun}", row.name),
         confidence: Confidence::Confirmed,
-        novelty: Some(Novelty::New),
         component: row.component.clone(),
-        wait_state: row.wait_state,
-        place: Some(row.component.service.clone()).filter(|place| !place.is_empty()),
-        waits: row
-            .wait_state
-            .map(|state| (state, row.component.service.clone()))
-            .into_iter()
-            .collect(),
-        excess_ns: row.excess_ns,
-        share: row.excess_ns as f64 / budget.excess_ns.max(1) as f64,
-        affected: row.calls,
-        row: Some(CauseRow::new(row.calls, 0, row.excess_ns)),
+        impact: Impact {
+            excess_ns: row.excess_ns,
+            share: row.excess_ns as f64 / budget.excess_ns.max(1) as f64,
+            affected: row.calls,
+            novelty: Some(Novelty::New),
+            row: Some(CauseRow::new(row.calls, 0, row.excess_ns)),
+            ..Impact::default()
+        },
+        details: Details::Store(StoreDetails {
+            wait_state: row.wait_state,
+            place: Some(row.component.service.clone()).filter(|place| !place.is_empty()),
+            waits: Vec::from_iter(
+                row.wait_state.map(|state| (state, row.component.service.clone())),
+            ),
+            ..StoreDetails::default()
+        }),
         evidence: vec![worse.to_string()],
         help: vec![
             "set --threshold to the baseline's p99 for a verdict on each request".to_owned(),

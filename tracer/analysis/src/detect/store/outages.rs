@@ -57,16 +57,16 @@ pub(super) fn add(findings: &mut Vec<Finding>, all: &[Outage]) {
         // A request that arrived at its start would have waited for all of it. A leader holds up all of them.
         let length_ns = length(&main.fault.period);
         let shorter = findings.iter().position(|other| {
-            if other.affected == 0 {
+            if other.impact.affected == 0 {
                 return other.windows_ns.iter().all(|window| length(window) < length_ns / 2);
             }
-            let harm_ns = if main.was_leader { other.max_ns } else { other.harm_ns };
+            let harm_ns = if main.was_leader { other.impact.max_ns } else { other.impact.harm_ns };
             harm_ns < length_ns
         });
 
         // Failed requests come before a time in which none is known to have failed.
         let failures =
-            findings.iter().rposition(|other| other.row.is_some_and(|row| row.failed > 0));
+            findings.iter().rposition(|other| other.impact.row.is_some_and(|row| row.failed > 0));
         let shorter = shorter.map(|at| failures.map_or(at, |last| at.max(last + 1)));
         let position = shorter.into_iter().chain(known).fold(findings.len(), usize::min);
         findings.insert(position, finding);
@@ -108,8 +108,8 @@ fn is_about(finding: &Finding, outage: &Outage) -> bool {
 
     let is_election = matches!(finding.cause, Some(Cause::LeaderChange | Cause::NoLeader));
     let has_met = match fault.cause {
-        Cause::LeaderChange => is_election || !finding.chain.is_empty(),
-        _ => names_store && finding.max_ns >= length(&fault.period) / 2,
+        Cause::LeaderChange => is_election || !finding.store().chain.is_empty(),
+        _ => names_store && finding.impact.max_ns >= length(&fault.period) / 2,
     };
     has_met && is_concurrent
 }

@@ -15,7 +15,7 @@ use crate::attribution::timeline::store::LONG_NS;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::figures::{count, duration};
-use crate::results::finding::{Finding, Novelty, ShareOf};
+use crate::results::finding::{Details, Finding, Novelty, ShareOf, StoreDetails};
 use crate::results::place::{Place, list_stores};
 
 /// Minimum number of reads that show where the clients are.
@@ -70,22 +70,27 @@ pub(super) fn finding(totals: &ReadTotals) -> Option<Finding> {
     let headline = format!("the leader, store {leader}, is far from its clients (RTT {rtt})");
     let mut finding = Finding::from_cause(Cause::LeaderPlacement, headline, Confidence::Likely);
     finding.at_fault = vec![Place::Store(*leader)];
-    finding.place = Some(format!("store {leader}"));
-    finding.wait_state = Some(WaitState::AskLeader);
+
+    let mut waits = Vec::new();
     for follower in &followers {
-        finding.waits.push((WaitState::AskLeader, format!("store {follower} -> store {leader}")));
-        finding
-            .waits
-            .push((WaitState::LeaderAnswer, format!("store {leader} -> store {follower}")));
+        waits.push((WaitState::AskLeader, format!("store {follower} -> store {leader}")));
+        waits.push((WaitState::LeaderAnswer, format!("store {leader} -> store {follower}")));
     }
+    finding.details = Details::Store(StoreDetails {
+        place: Some(format!("store {leader}")),
+        wait_state: Some(WaitState::AskLeader),
+        waits,
+        ..StoreDetails::default()
+    });
 
     let times_ns = remotes().map(|(_, remote)| remote.reads.saturating_mul(remote.rtt_ns));
-    finding.excess_ns = times_ns.fold(0, u64::saturating_add);
-    finding.share = (finding.excess_ns as f64 / totals.durations().sum_ns().max(1) as f64).min(1.0);
-    finding.share_of = ShareOf::AllTime;
-    finding.affected = reads;
+    finding.impact.excess_ns = times_ns.fold(0, u64::saturating_add);
+    finding.impact.share =
+        (finding.impact.excess_ns as f64 / totals.durations().sum_ns().max(1) as f64).min(1.0);
+    finding.impact.share_of = ShareOf::AllTime;
+    finding.impact.affected = reads;
     finding.windows_ns.extend(totals.time_range_ns().map(|(from_ns, to_ns)| from_ns..to_ns));
-    finding.novelty = totals
+    finding.impact.novelty = totals
         .baseline
         .as_ref()
         .map(|before| if before.has_far_leader { Novelty::Preexisting } else { Novelty::New });

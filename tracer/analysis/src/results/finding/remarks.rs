@@ -48,25 +48,25 @@ impl Finding {
     pub fn remarks(&self) -> Vec<String> {
         let mut remarks = Vec::new();
 
-        let voters = Vec::from_iter(self.awaited.iter().filter_map(Place::store_id));
+        let voters = Vec::from_iter(self.store().awaited.iter().filter_map(Place::store_id));
         if !voters.is_empty() {
             remarks.push(format!("the quorum also waited for {}", list_stores(&voters)));
         }
 
-        let absent = Vec::from_iter(self.absent.iter().filter_map(Place::store_id));
+        let absent = Vec::from_iter(self.store().absent.iter().filter_map(Place::store_id));
         if !absent.is_empty() {
             let verb = if absent.len() == 1 { "was" } else { "were" };
             remarks.push(format!("{} {verb} down or cut off meanwhile", list_stores(&absent)));
         }
 
-        if let Some(rate) = self.request_rate {
+        if let Some(rate) = self.store().request_rate {
             remarks.push(format!(
                 "up to {} requests/s arrived meanwhile, against a usual {}",
                 rate.peak_per_second, rate.usual_per_second
             ));
         }
 
-        match &self.callers[..] {
+        match &self.store().callers[..] {
             [] => {}
             [caller] => remarks.push(format!("it slows {caller}")),
             [caller, others @ ..] => {

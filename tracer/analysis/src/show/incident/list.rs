@@ -200,7 +200,7 @@ impl<'a> Listed<'a> {
     /// Returns `None` for a guideline, which has no period.
     fn new(measured: &'a MeasuredIncident, findings: &'a [Finding]) -> Option<Listed<'a>> {
         let is_own = |finding: &Finding| {
-            finding.measured.as_ref().is_some_and(|own| own.finding == measured.finding)
+            finding.store().measured.as_ref().is_some_and(|own| own.finding == measured.finding)
         };
         let mut listed = Listed {
             measured,
@@ -220,7 +220,7 @@ impl<'a> Listed<'a> {
 
         // A finding tells only one of its incidents.
         let is_told = |finding: &&Finding| {
-            finding.measured.as_ref().is_some_and(|own| own.period_ns == measured.period_ns)
+            finding.store().measured.as_ref().is_some_and(|own| own.period_ns == measured.period_ns)
         };
         if let Some(finding) = listed.finding.map(|index| &findings[index]).filter(is_told) {
             if finding.headline != measured.headline {

@@ -14,7 +14,7 @@ pub fn plotted_part(finding: &Finding) -> ComponentPart {
         || finding.is_on_store()
         || finding.kind == ReasonKind::OtherCalls
         || matches!(
-            finding.pattern,
+            finding.service().pattern,
             Some(RepeatedCalls | Retries | CallsInSequence | OneSlowOfMany)
         );
 

@@ -99,13 +99,13 @@ fn requests(analysis: &Analysis, finding: Option<&Finding>) -> Vec<Requests> {
 
 /// Takes the requests of a finding out of those with its cause, which other faults and noise may have too.
 fn take_requests(finding: &Finding, with_cause: &mut RequestsByOutcome) -> RequestsByOutcome {
-    if finding.basis.is_logged() || finding.affected == with_cause.count() {
+    if finding.basis.is_logged() || finding.impact.affected == with_cause.count() {
         return std::mem::take(with_cause);
     }
 
     // An analysis that retains no requests knows only their periods.
     let traces = BTreeSet::from_iter(&finding.requests);
-    let is_listed = finding.requests.len() as u64 == finding.affected;
+    let is_listed = finding.requests.len() as u64 == finding.impact.affected;
     let [taken, remaining] = with_cause.partition(|peak| {
         if is_listed {
             return traces.contains(&peak.trace_id);
@@ -215,7 +215,7 @@ impl MemberDrawing<'_> {
         let half_ns = waits.filter_map(|waits| waits.lengths.quantile_ns(0.5)).min()? / 2;
 
         // A recorded fault is longer than that, although it may reject most requests at once.
-        if half_ns < LONG_NS && !self.finding?.chain.is_empty() {
+        if half_ns < LONG_NS && !self.finding?.store().chain.is_empty() {
             return None;
         }
 
@@ -230,7 +230,7 @@ impl MemberDrawing<'_> {
     }
 
     fn cited(&self) -> impl Iterator<Item = &Evidence> {
-        self.finding.iter().flat_map(|finding| &finding.cited)
+        self.finding.iter().flat_map(|finding| &finding.store().cited)
     }
 
     /// Returns the places that the finding names, and the other members of their products.
@@ -304,7 +304,8 @@ impl MemberDrawing<'_> {
             return format!("{name} {}", LinkSet::new(&directions).describe());
         }
 
-        let verdict = finding.verdicts.iter().find(|(known, _)| Some(&known.undirected()) == place);
+        let verdict =
+            finding.store().verdicts.iter().find(|(known, _)| Some(&known.undirected()) == place);
         match (verdict, finding.cause_id()) {
             (Some((_, verdict)), _) => verdict.clone(),
             // Only the headline has the reason of a stall.
@@ -459,7 +460,8 @@ impl MemberDrawing<'_> {
 
             // A finding on requests first cites the slowest of them, which is a symptom.
             let is_request = self.finding.is_some_and(|finding| {
-                finding.basis == Basis::LoggedRequests && finding.cited.first() == Some(line)
+                finding.basis == Basis::LoggedRequests
+                    && finding.store().cited.first() == Some(line)
             });
             let is_cause = lane.is_at_fault() && !is_request;
             let label =

@@ -167,7 +167,7 @@ impl Incident {
 /// Returns the time series of a finding or, without one, of the first cluster that has any.
 fn plot<'a>(analysis: &'a Analysis, finding: Option<&'a Finding>) -> Option<&'a Plot> {
     let plot = match finding {
-        Some(finding) => &finding.measured.as_ref()?.plot,
+        Some(finding) => &finding.store().measured.as_ref()?.plot,
         None => &analysis.logs()?.clusters.first()?.plot,
     };
     plot.as_ref().filter(|plot| !plot.time_ns.is_empty())
@@ -176,17 +176,25 @@ fn plot<'a>(analysis: &'a Analysis, finding: Option<&'a Finding>) -> Option<&'a 
 /// Returns the confidence, the size and the episodes of a finding, and what a fix would gain.
 pub fn summary(finding: &Finding) -> Vec<String> {
     let mut parts = vec![finding.confidence.to_string()];
-    if finding.measured.as_ref().is_some_and(|incident| incident.recency == Recency::Ongoing) {
+    if finding
+        .store()
+        .measured
+        .as_ref()
+        .is_some_and(|incident| incident.recency == Recency::Ongoing)
+    {
         parts.push("ongoing".to_owned());
     }
 
     parts.extend(finding.size());
     if finding.windows_ns.len() > 1 {
-        let period =
-            finding.period_ns.map(|ns| format!(", every {}", duration(ns))).unwrap_or_default();
+        let period = finding
+            .impact
+            .period_ns
+            .map(|ns| format!(", every {}", duration(ns)))
+            .unwrap_or_default();
         parts.push(format!("{}{period}", count(finding.windows_ns.len(), "episode")));
     }
 
-    parts.extend(finding.estimate.map(|estimate| format!("without this, {estimate}")));
+    parts.extend(finding.impact.estimate.map(|estimate| format!("without this, {estimate}")));
     parts
 }

@@ -113,9 +113,9 @@ pub(super) fn draw(
 fn is_general(finding: &Finding) -> bool {
     finding.at_fault.is_empty()
         && finding.kind != ReasonKind::Attribute
-        && finding.window.is_some()
+        && finding.service().window.is_some()
         && !finding.is_counted()
-        && finding.parts.len() > 1
+        && finding.service().parts.len() > 1
 }
 
 /// Keeps the instances with a fault or with failures, and a few healthy ones of each operation.
@@ -254,7 +254,8 @@ impl OperationDrawing<'_> {
     /// For a stall, returns the largest other operation of a stalled service. It may be what blocked the
     /// `faulty` ones, and is not among them because it is always slow.
     fn possible_blocker(&self, faulty: &[Operation]) -> Option<Operation> {
-        self.finding.filter(|(_, finding)| finding.pattern == Some(Pattern::Standstill))?;
+        self.finding
+            .filter(|(_, finding)| finding.service().pattern == Some(Pattern::Standstill))?;
 
         let rows = &self.analysis.report().budget(Population::Requests)?.rows;
         rows.iter()
@@ -286,7 +287,7 @@ impl OperationDrawing<'_> {
     /// Where each call is fast, and their number or their queue is the cause, returns one mark per
     /// request: from the end of its previous work to the end of the last call.
     fn series(&self, calls: &OperationCalls) -> Vec<Mark> {
-        let pattern = self.finding.and_then(|(_, finding)| finding.pattern);
+        let pattern = self.finding.and_then(|(_, finding)| finding.service().pattern);
         if !matches!(
             pattern,
             Some(Pattern::RepeatedCalls | Pattern::Retries | Pattern::ConcurrencyLimit)
@@ -325,6 +326,7 @@ impl OperationDrawing<'_> {
         let place =
             finding.at_fault.first().map(|place| format!(" at {place}")).unwrap_or_default();
         let predicate = finding
+            .service()
             .predicate
             .as_ref()
             .map(|predicate| format!(", for {predicate}"))
@@ -409,7 +411,7 @@ impl OperationDrawing<'_> {
     }
 
     fn is_about_an_instance(&self) -> bool {
-        let predicate = self.finding.and_then(|(_, finding)| finding.predicate.as_ref());
+        let predicate = self.finding.and_then(|(_, finding)| finding.service().predicate.as_ref());
         predicate.is_some_and(|predicate| INSTANCE_KEYS.contains(&&*predicate.key))
     }
 

@@ -34,7 +34,7 @@ pub(super) fn draw(incident: &mut Incident, plot: &Plot, finding: Option<&Findin
 
 /// Returns the whole range around the finding with this index, unless its own plot shows all of that.
 pub(super) fn overview(analysis: &Analysis, index: usize) -> Option<Overview> {
-    let own = analysis.report().findings.get(index)?.measured.as_ref()?;
+    let own = analysis.report().findings.get(index)?.store().measured.as_ref()?;
     let lists = IncidentList::all(analysis);
     let list = lists
         .iter()
@@ -99,6 +99,7 @@ fn lane(
 fn fault(finding: &Finding, place: &Place) -> String {
     // A cause without a place, such as the quota, lies with each member that shows it.
     let own = finding
+        .store()
         .changes
         .iter()
         .filter(|change| change.is_cause && Place::Node(change.member.clone()) == *place);
@@ -112,6 +113,7 @@ fn fault(finding: &Finding, place: &Place) -> String {
 
     // Logs have explained a symptom in the metrics.
     if finding
+        .store()
         .measured
         .as_ref()
         .is_some_and(|incident| Some(incident.id.nearest()) != finding.cause)

@@ -14,7 +14,7 @@ const MAX_ERROR_CHARS: usize = 80;
 
 /// Returns a sentence on the period and the size of a finding on a traced store.
 pub(super) fn of_fault(finding: &Finding) -> String {
-    let harm = match (finding.affected, finding.windows_ns.len()) {
+    let harm = match (finding.impact.affected, finding.windows_ns.len()) {
         (0, _) => "met no traced request".to_owned(),
         (requests, ..=1) => format!("affected {}", count(requests, "request")),
         (requests, episodes) => {

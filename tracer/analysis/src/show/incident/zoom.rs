@@ -14,7 +14,7 @@ const MIN_CONTEXT_NS: u64 = 2_000_000;
 /// it did; the lanes are then the caller's to update.
 pub(super) fn to_finding(incident: &mut Incident, finding: &Finding) -> bool {
     // Logs and time series have no normal requests for an overview, and choose their own period.
-    if finding.basis.is_logged() || finding.measured.is_some() {
+    if finding.basis.is_logged() || finding.store().measured.is_some() {
         return false;
     }
 

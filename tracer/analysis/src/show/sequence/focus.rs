@@ -56,7 +56,7 @@ impl Focus {
             Some(Lead::Finding(finding)) => reasons
                 .own
                 .iter()
-                .find(|own| Some(own.kind) == finding.pattern.map(ReasonKind::Pattern)),
+                .find(|own| Some(own.kind) == finding.service().pattern.map(ReasonKind::Pattern)),
         };
 
         // The request's own instance of a pattern is more exact than the finding's component.
@@ -64,8 +64,8 @@ impl Focus {
         let finding = reasons.findings.first().copied();
         if let Some(finding) = finding {
             focus.span = focus.span.or_else(|| span_of(calls, path, finding));
-            focus.pattern = finding.pattern;
-            focus.details.extend(finding.predicate.as_ref().map(ToString::to_string));
+            focus.pattern = finding.service().pattern;
+            focus.details.extend(finding.service().predicate.as_ref().map(ToString::to_string));
         }
         if let Some(span) = focus.span {
             let has_failed = finding.is_some_and(is_about_errors);

@@ -87,14 +87,16 @@ pub(super) fn draw(
     let groups = drawing.choose();
     drawing.draw_groups(&groups);
     drawing.draw_self_times(&path);
-    if let Some(stall) = finding.filter(|finding| finding.pattern == Some(Pattern::Standstill)) {
+    if let Some(stall) =
+        finding.filter(|finding| finding.service().pattern == Some(Pattern::Standstill))
+    {
         drawing.draw_stall(&stall.component.service);
     }
     drawing.note_omitted();
     drawing.doubt_skewed_messages(clocks);
     let id = drawing.calls.span(root).trace_id;
     let example = finding.and_then(|finding| {
-        finding.culprits.get(finding.examples.iter().position(|example| *example == id)?)
+        finding.service().culprits.get(finding.examples.iter().position(|example| *example == id)?)
     });
     if let Some(culprit) = example {
         drawing.draw_culprit(*culprit);
@@ -163,8 +165,8 @@ impl Drawing<'_> {
         sequence.subtitle.extend(reasons.failure.clone());
         sequence.subtitle.extend(reasons.own.iter().find_map(|own| own.inferred.clone()));
         if let Some(finding) = reasons.findings.first() {
-            let Finding { affected, confidence, headline, row, .. } = finding;
-            let requests = row.map_or(*affected, |row| row.requests);
+            let Finding { impact, confidence, headline, .. } = finding;
+            let requests = impact.row.map_or(impact.affected, |row| row.requests);
             let mut line = format!("one of {requests} such requests ({confidence})");
             if !matches!(reasons.lead(), Some(Lead::Own(_))) {
                 line += &format!("; {headline}");

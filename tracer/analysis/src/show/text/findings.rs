@@ -30,7 +30,7 @@ pub fn blocks(document: &mut Document, all: &[&Finding], top: usize, has_table: 
 /// Lists at most `limit` findings, other than those in the table by cause.
 pub fn list(document: &mut Document, findings: &[&Finding], limit: usize, has_table: bool) {
     let listed: Vec<_> =
-        findings.iter().filter(|finding| !has_table || finding.row.is_none()).collect();
+        findings.iter().filter(|finding| !has_table || finding.impact.row.is_none()).collect();
     if !listed.is_empty() {
         document.heading("other findings (--verbose for details):");
     }
@@ -47,9 +47,11 @@ pub fn list(document: &mut Document, findings: &[&Finding], limit: usize, has_ta
 
 /// Returns the size of a finding in a list, where a share of lost time would have no total.
 fn size(finding: &Finding) -> Option<String> {
-    match finding.row {
+    match finding.impact.row {
         Some(row) => Some(count(row.requests, "request")),
-        None if finding.basis == Basis::LoggedRequests => Some(count(finding.affected, "request")),
+        None if finding.basis == Basis::LoggedRequests => {
+            Some(count(finding.impact.affected, "request"))
+        }
         None => finding.size(),
     }
 }
@@ -70,9 +72,9 @@ pub(super) fn block(document: &mut Document, finding: &Finding, has_table: bool)
     let mut evidence = finding.evidence.iter();
     let mut parts: Vec<String> = match finding.cause {
         Some(_) => evidence.next().cloned().into_iter().chain(when(finding)).collect(),
-        None => Vec::from_iter(finding.period_ns.and(when(finding))),
+        None => Vec::from_iter(finding.impact.period_ns.and(when(finding))),
     };
-    if finding.cause.is_none() && !(has_table && finding.row.is_some()) {
+    if finding.cause.is_none() && !(has_table && finding.impact.row.is_some()) {
         parts.splice(..0, finding.size());
     }
     if !parts.is_empty() {
@@ -94,7 +96,8 @@ pub(super) fn block(document: &mut Document, finding: &Finding, has_table: bool)
             document.item(remark);
         }
     }
-    if let Some((document, latencies)) = document.if_verbose().zip(finding.table.as_ref()) {
+    if let Some((document, latencies)) = document.if_verbose().zip(finding.service().table.as_ref())
+    {
         document.blank().table(table(latencies)).blank();
     }
 
@@ -109,19 +112,20 @@ pub(super) fn block(document: &mut Document, finding: &Finding, has_table: bool)
 /// Describes when a finding occurred, as in `14:13:24-14:13:46 UTC, every 7.00 s`.
 fn when(finding: &Finding) -> Option<String> {
     let time = finding.describe_period()?;
-    let every = finding.period_ns.map(|ns| format!(", every {}", duration(ns))).unwrap_or_default();
+    let every =
+        finding.impact.period_ns.map(|ns| format!(", every {}", duration(ns))).unwrap_or_default();
     Some(time + &every)
 }
 
 /// Returns the confidence, the counts, the episodes and the gain of a fix, for `--verbose`.
 fn details(finding: &Finding) -> Vec<String> {
-    let is_new = finding.novelty == Some(Novelty::New);
+    let is_new = finding.impact.novelty == Some(Novelty::New);
     let is_compared = finding.basis != Basis::OneTrace && !finding.is_on_store();
 
     let mut parts = vec![format!("{}{}", finding.confidence, if is_new { ", new" } else { "" })];
     parts.extend(finding.describe_counts().filter(|_| is_compared));
     parts.extend(when(finding).map(|_| count(finding.windows_ns.len(), "episode")));
-    parts.extend(finding.estimate.map(|estimate| format!("without this, {estimate}")));
+    parts.extend(finding.impact.estimate.map(|estimate| format!("without this, {estimate}")));
     parts
 }
 

@@ -93,7 +93,7 @@ impl Text<'_> {
     /// Returns the store that the first finding in logs or metrics is about, if that is certain.
     fn first_store(&self) -> Option<String> {
         let (first, logs) = (*self.findings_of(Section::Logs).first()?, self.analysis.logs()?);
-        let measured = first.measured.as_ref().map(|incident| &incident.store);
+        let measured = first.store().measured.as_ref().map(|incident| &incident.store);
         let only = logs.nodes.keys().next().filter(|_| logs.nodes.len() == 1);
         measured.or(only).map(ToString::to_string)
     }
@@ -122,7 +122,9 @@ impl Text<'_> {
 
         // The catalog adds nothing to a row such as `self time`.
         let first = report.first_finding();
-        if first.is_some_and(|first| first.basis != Basis::OneTrace || first.pattern.is_some()) {
+        if first.is_some_and(|first| {
+            first.basis != Basis::OneTrace || first.service().pattern.is_some()
+        }) {
             document.point_to_catalog();
         }
     }

@@ -185,8 +185,12 @@ impl Text<'_> {
 /// Returns a finding's share of the harm, from 0 to 1: of the lost time or of the failed requests. One
 /// without a row in the table by cause has its share of all time or of all requests.
 fn harm(finding: &Finding, by_cause: Option<&CauseTable>) -> f64 {
-    let Some((row, table)) = finding.row.zip(by_cause) else {
-        return if finding.share_of == ShareOf::ExcessTime { 0.0 } else { finding.share };
+    let Some((row, table)) = finding.impact.row.zip(by_cause) else {
+        return if finding.impact.share_of == ShareOf::ExcessTime {
+            0.0
+        } else {
+            finding.impact.share
+        };
     };
 
     let lost = row.lost_ns as f64 / table.total.lost_ns.max(1) as f64;

@@ -39,7 +39,8 @@ impl Text<'_> {
         let lead = found.iter().find(|finding| finding.is_current());
         let by_cause = report.cause_table(Section::Store).filter(|_| match lead {
             Some(lead) => {
-                lead.share_of != ShareOf::AllTime && (lead.row.is_some() || !first.has_baseline)
+                lead.impact.share_of != ShareOf::AllTime
+                    && (lead.impact.row.is_some() || !first.has_baseline)
             }
             None => !first.has_baseline,
         });

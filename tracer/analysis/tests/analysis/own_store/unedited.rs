@@ -91,8 +91,12 @@ fn a_leader_that_vanishes_is_a_finding_without_its_spans() {
     let mut waiting = with_new_leader();
     waiting.background("raft.read", 2, T..4 * T);
     let analysis = waiting.analysis();
-    let found: Vec<_> =
-        analysis.report().findings.iter().map(|found| (found.label, found.affected)).collect();
+    let found: Vec<_> = analysis
+        .report()
+        .findings
+        .iter()
+        .map(|found| (found.label, found.impact.affected))
+        .collect();
     assert_eq!(found, [("leader_change", 1)]);
 
     // A leader that hands over goes on as a follower.
@@ -398,8 +402,8 @@ fn reads_that_time_out_in_the_mailbox_have_the_cause_that_blocked_the_thread() {
 
         let analysis = cluster.analysis();
         let [finding] = &analysis.report().findings[..] else { panic!("{analysis}") };
-        assert_eq!((finding.label, finding.affected), (label, 12), "{analysis}");
-        assert_eq!(finding.wait_state, Some(raftlens_model::WaitState::Mailbox));
+        assert_eq!((finding.label, finding.impact.affected), (label, 12), "{analysis}");
+        assert_eq!(finding.store().wait_state, Some(raftlens_model::WaitState::Mailbox));
         assert_eq!(finding.chain_line().unwrap().contains("inferred"), blocker.is_empty());
     }
 }
@@ -451,7 +455,7 @@ fn attempts_that_time_out_during_an_apply_do_not_hide_that_it_blocked_the_thread
 
     let analysis = cluster.analysis();
     let found: Vec<_> =
-        analysis.report().findings.iter().map(|it| (it.label, it.affected)).collect();
+        analysis.report().findings.iter().map(|it| (it.label, it.impact.affected)).collect();
     assert_eq!(found, [("apply_lag_leader", 12)], "{analysis}");
 }
 
@@ -469,5 +473,5 @@ fn the_backlog_after_a_pause_is_no_second_fault() {
 
     let analysis = cluster.analysis();
     let [finding] = &analysis.report().findings[..] else { panic!("{analysis}") };
-    assert!(finding.label == "runtime_stall" && finding.affected > 20, "{analysis}");
+    assert!(finding.label == "runtime_stall" && finding.impact.affected > 20, "{analysis}");
 }

@@ -76,8 +76,8 @@ pub(super) fn analyse<C: Counter>(
     let (requests, thresholds) = (counter.requests(), counter.thresholds());
     let mut is_reported = false;
     let mut preview = |report: &Reasons| {
-        if let Some(reason) = report.reasons.first().filter(|_| !is_reported) {
-            on_preliminary(PreliminaryResult { reason, fetched: unweighted(report), requests });
+        if let Some(finding) = report.current().next().filter(|_| !is_reported) {
+            on_preliminary(PreliminaryResult { finding, fetched: unweighted(report), requests });
             is_reported = true;
         }
     };
@@ -171,7 +171,7 @@ fn options(settings: &Options) -> Options {
 /// Between the time windows the sample has only slow requests, which looks like an incident. A real
 /// one includes requests of the windows, whose start times are `unbiased_starts`.
 fn has_artificial_incident(report: &Reasons, unbiased_starts: &[u64]) -> bool {
-    report.findings.iter().filter_map(|finding| finding.window).any(|window| {
+    report.findings.iter().filter_map(|finding| finding.service().window).any(|window| {
         let incident = window.since_ns..=window.until_ns.unwrap_or(u64::MAX);
         let inside = unbiased_starts.iter().filter(|start| incident.contains(start)).count();
         inside * INCIDENT_SHARE_DIVISOR < unbiased_starts.len()

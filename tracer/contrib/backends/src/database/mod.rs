@@ -8,8 +8,8 @@
 //! # fn main() -> Result<(), raftlens_backends::clickhouse::ClickHouseError> {
 //! let query: ClickHouseQuery = "clickhouse:http://127.0.0.1:8123/otel?since=1d".parse()?;
 //! let found = raftlens_backends::database::explain(&query, &Options::embedded())?;
-//! for reason in &found.explained.paths.reasons().reasons {
-//!     println!("{}", reason.sentence);
+//! for finding in found.explained.paths.reasons().current() {
+//!     println!("{}", finding.sentence());
 //! }
 //! # Ok(())
 //! # }
@@ -37,9 +37,9 @@ mod predicates;
 mod tempo;
 mod thresholds;
 
+use raftlens_analysis::Finding;
 use raftlens_analysis::Options;
 use raftlens_analysis::internal::analysis::backend::Totals;
-use raftlens_analysis::internal::analysis::figures::Reason;
 
 use crate::clickhouse::connection::Connection;
 use crate::clickhouse::{ClickHouseError, ClickHouseQuery};
@@ -86,7 +86,7 @@ pub struct Cell {
 #[non_exhaustive]
 pub struct PreliminaryResult<'a> {
     /// The sample's strongest finding. It may not hold over all requests.
-    pub reason: &'a Reason,
+    pub finding: &'a Finding,
     /// Number of requests in the sample.
     pub fetched: u64,
     /// Total number of requests.

@@ -108,7 +108,7 @@ impl Sample<'_> {
             let conditions = [self.operations(&finding.component)?].into_iter().chain(more);
             Some(Predicate::OnAnySpan(conditions.collect()))
         };
-        let predicate = match (&finding.predicate, finding.kind) {
+        let predicate = match (&finding.service().predicate, finding.kind) {
             (Some(attribute), _) => self.attribute_predicate(attribute)?,
             (None, ReasonKind::OtherCalls) => in_component(None)?,
             (None, ReasonKind::Failures) => in_component(Some(Condition::Failed))?,
@@ -118,7 +118,7 @@ impl Sample<'_> {
             // A change over time has no per-request predicate.
             _ => return None,
         };
-        let attribute = finding.predicate.clone();
+        let attribute = finding.service().predicate.clone();
         Some(LabelledPredicate { predicate, attribute, criterion: None, is_location: false })
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use raftlens_analysis::internal::results::cause_table::CauseRow;
-use raftlens_analysis::internal::results::finding::{Basis, Finding};
+use raftlens_analysis::internal::results::finding::{Basis, Details, Finding, StoreDetails};
 use raftlens_analysis::internal::results::logs::{LogFinding, LogReport, RecordKind};
 use raftlens_analysis::internal::stats::significance::Counts;
 use raftlens_model::TraceId;
@@ -19,31 +19,32 @@ pub(crate) fn finding(found: &LogFinding, report: &LogReport) -> Finding {
 
     // Where it happened.
     finding.at_fault = diagnosis.places();
-    finding.place = diagnosis.members.first().map(ToString::to_string);
-    finding.component.service = finding.place.clone().unwrap_or_default();
-    if diagnosis.members.len() > 1 {
-        finding.suspects = diagnosis.members.iter().map(ToString::to_string).collect();
-    }
-    finding.wait_state = diagnosis.longest_wait.map(|(state, _)| state);
-    finding.waits = found.waits.iter().map(|(state, node)| (*state, node.to_string())).collect();
+    finding.component.service =
+        diagnosis.members.first().map(ToString::to_string).unwrap_or_default();
+    finding.details = Details::Store(StoreDetails {
+        wait_state: diagnosis.longest_wait.map(|(state, _)| state),
+        waits: found.waits.iter().map(|(state, node)| (*state, node.to_string())).collect(),
+        is_unexplained: diagnosis.is_not_shown(),
+        cited: diagnosis.evidence.clone(),
+        ..StoreDetails::on_members(&diagnosis.members)
+    });
 
     // A log has no normal requests, so the whole time of its requests or events is excess time.
-    finding.excess_ns = found.time_ns;
+    finding.impact.excess_ns = found.time_ns;
     let own = row(&found.durations, found.failed);
-    (finding.affected, finding.row) = (own.requests, Some(own));
-    finding.is_unexplained = diagnosis.is_not_shown();
+    (finding.impact.affected, finding.impact.row) = (own.requests, Some(own));
     let slow = total(report).requests;
-    finding.counts = Counts { slow_with: finding.affected, slow, others_with: 0, others: 0 };
+    finding.impact.counts =
+        Counts { slow_with: finding.impact.affected, slow, others_with: 0, others: 0 };
     finding.windows_ns = found.bursts.windows_ns();
 
     // What shows it. An event has no trace.
-    finding.basis = match (finding.affected, found.count) {
+    finding.basis = match (finding.impact.affected, found.count) {
         (0, 0) => Basis::Metrics,
         (0, _) => Basis::Events,
         _ => Basis::LoggedRequests,
     };
     finding.evidence = diagnosis.lines();
-    finding.cited.clone_from(&diagnosis.evidence);
     finding.help.clone_from(&diagnosis.help);
     let example = found.example.as_ref().map(|example| example.trace_id);
     finding.examples.extend(example.filter(|id| *id != TraceId::default()));

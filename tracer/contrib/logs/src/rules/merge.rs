@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use raftlens_analysis::internal::detect::totals::Totals;
 use raftlens_analysis::internal::extensions::LoggedFindings;
-use raftlens_analysis::internal::results::finding::Finding;
+use raftlens_analysis::internal::results::finding::{Details, Finding};
 use raftlens_analysis::internal::results::logs::{Diagnosis, LogFinding, LogReport};
 use raftlens_analysis::internal::results::measured::{MeasuredIncident, Recency, is_near};
 use raftlens_analysis::internal::results::stores::ETCD;
@@ -53,7 +53,7 @@ fn merge(reads: &Logs, writes: &Logs) -> LoggedFindings {
 
     let mut measured = Vec::new();
     for finding in metrics::findings(reads.measured()) {
-        let Some(incident) = finding.measured.clone() else { continue };
+        let Some(incident) = finding.store().measured.clone() else { continue };
         let parts: Vec<MergeEntry> =
             entries.extract_if(.., |entry| is_part(entry, &finding, &incident)).collect();
 
@@ -76,9 +76,9 @@ fn merge(reads: &Logs, writes: &Logs) -> LoggedFindings {
 
     let (mut findings, details): (Vec<Finding>, _) =
         entries.into_iter().map(|entry| (entry.finding, entry.details)).unzip();
-    let total_ns: f64 = findings.iter().map(|finding| finding.excess_ns as f64).sum();
+    let total_ns: f64 = findings.iter().map(|finding| finding.impact.excess_ns as f64).sum();
     for finding in &mut findings {
-        finding.share = finding.excess_ns as f64 / total_ns.max(1.0);
+        finding.impact.share = finding.impact.excess_ns as f64 / total_ns.max(1.0);
     }
 
     report.findings = details;
@@ -137,7 +137,7 @@ fn attach(
         };
         is_concurrent
             && is_related
-            && finding.measured.is_none()
+            && finding.store().measured.is_none()
             && details.diagnosis.incident.is_none()
     };
     let Some(MergeEntry { finding, details }) = entries.iter_mut().find(explains) else {
@@ -149,8 +149,10 @@ fn attach(
         details.diagnosis.evidence.extend_from_slice(&incident.evidence);
     }
     *finding = logs::findings::finding(details, report);
-    finding.measured = Some(Arc::clone(incident));
-    finding.changes.clone_from(&incident.changes);
+    if let Details::Store(details) = &mut finding.details {
+        details.measured = Some(Arc::clone(incident));
+        details.changes.clone_from(&incident.changes);
+    }
     true
 }
 
@@ -194,16 +196,17 @@ fn joined(
         .diagnosis
         .members
         .retain(|member| incident.members.contains(member) && seen.insert(member.clone()));
-    details.time_ns = details.time_ns.max(finding.excess_ns);
+    details.time_ns = details.time_ns.max(finding.impact.excess_ns);
 
     let logged = logs::findings::finding(&details, report);
-    (finding.basis, finding.confidence, finding.excess_ns) =
-        (logged.basis, logged.confidence, logged.excess_ns);
-    (finding.affected, finding.counts, finding.examples) =
-        (logged.affected, logged.counts, logged.examples);
-    (finding.wait_state, finding.waits) = (logged.wait_state, logged.waits);
-    finding.row = logged.row;
-    (finding.evidence, finding.cited) = (logged.evidence, logged.cited);
+    (finding.basis, finding.confidence, finding.impact.excess_ns) =
+        (logged.basis, logged.confidence, logged.impact.excess_ns);
+    (finding.impact.affected, finding.impact.counts, finding.examples) =
+        (logged.impact.affected, logged.impact.counts, logged.examples);
+    (finding.impact.row, finding.evidence) = (logged.impact.row, logged.evidence);
+    if let (Details::Store(own), Details::Store(logged)) = (&mut finding.details, logged.details) {
+        (own.wait_state, own.waits, own.cited) = (logged.wait_state, logged.waits, logged.cited);
+    }
     if finding.windows_ns.is_empty() {
         finding.windows_ns = logged.windows_ns;
     }
@@ -213,9 +216,10 @@ fn joined(
 /// Returns whether a finding from metrics ranks before another one.
 fn precedes(measured: &MergeEntry, other: &MergeEntry) -> bool {
     let (own, other) = (&measured.finding, &other.finding);
-    let Some(incident) = &own.measured else { return false };
+    let Some(incident) = &own.store().measured else { return false };
     let recency = |finding: &Finding| {
         finding
+            .store()
             .measured
             .as_ref()
             .map_or((false, Recency::Past), |own| (own.is_selected, own.recency))
@@ -232,8 +236,8 @@ fn precedes(measured: &MergeEntry, other: &MergeEntry) -> bool {
         return true;
     }
     let time_ns = match incident.period_ns {
-        Some(_) => own.excess_ns.max(incident.harm_ns),
+        Some(_) => own.impact.excess_ns.max(incident.harm_ns),
         None => measured.details.requests_ns(),
     };
-    own.confidence.discount(time_ns) > other.confidence.discount(other.excess_ns)
+    own.confidence.discount(time_ns) > other.confidence.discount(other.impact.excess_ns)
 }

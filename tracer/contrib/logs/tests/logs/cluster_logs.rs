@@ -215,7 +215,7 @@ fn a_finding_of_the_report_names_the_member_at_fault() {
     let findings = explain_with(&files, None, None).report().findings;
     let [finding] = &findings[..] else { panic!("{findings:?}") };
     assert_eq!(
-        (finding.label, &*finding.component.service, finding.affected),
+        (finding.label, &*finding.component.service, finding.impact.affected),
         ("quorum_network", "b", 1)
     );
     assert!(

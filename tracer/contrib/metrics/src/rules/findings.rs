@@ -3,7 +3,9 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use raftlens_analysis::internal::results::finding::{Basis, Finding, ReasonKind};
+use raftlens_analysis::internal::results::finding::{
+    Basis, Details, Finding, ReasonKind, StoreDetails,
+};
 use raftlens_analysis::internal::results::measured::{MeasuredCluster, MeasuredIncident};
 
 /// Returns the findings, the most urgent first. Each tells its most urgent incident.
@@ -15,14 +17,14 @@ pub fn findings(clusters: &[MeasuredCluster]) -> Vec<Finding> {
     let mut findings: Vec<Finding> = Vec::new();
     for incident in incidents {
         let is_own = |finding: &&mut Finding| {
-            finding.measured.as_ref().is_some_and(|first| first.finding == incident.finding)
+            finding.store().measured.as_ref().is_some_and(|first| first.finding == incident.finding)
         };
         let Some(finding) = findings.iter_mut().find(is_own) else {
             findings.push(finding(incident));
             continue;
         };
 
-        finding.excess_ns = finding.excess_ns.saturating_add(incident.excess_ns);
+        finding.impact.excess_ns = finding.impact.excess_ns.saturating_add(incident.excess_ns);
         finding.windows_ns.extend(incident.period_ns.clone());
         finding.windows_ns.sort_by_key(|window_ns| window_ns.start);
     }
@@ -32,25 +34,24 @@ pub fn findings(clusters: &[MeasuredCluster]) -> Vec<Finding> {
 fn finding(incident: &Arc<MeasuredIncident>) -> Finding {
     let MeasuredIncident { id, confidence, members, .. } = &**incident;
     let mut finding = Finding::from_cause(*id, incident.headline.clone(), *confidence);
-    finding.kind = id.metric_cause().map_or(finding.kind, ReasonKind::MetricCause);
+    finding.kind = id.metric_cause().map_or(finding.kind, ReasonKind::Cause);
 
     // Where, when and how much.
     finding.at_fault.clone_from(&incident.at_fault);
-    finding.place = members.first().map(ToString::to_string);
-    finding.component.service = finding.place.clone().unwrap_or_default();
-    if members.len() > 1 {
-        finding.suspects = members.iter().map(ToString::to_string).collect();
-    }
+    finding.component.service = members.first().map(ToString::to_string).unwrap_or_default();
     finding.windows_ns.extend(incident.period_ns.clone());
-    finding.excess_ns = incident.excess_ns;
+    finding.impact.excess_ns = incident.excess_ns;
 
     // What shows it.
     finding.basis = Basis::Metrics;
     finding.evidence.extend(incident.evidence.iter().map(ToString::to_string));
     finding.evidence.extend_from_slice(&incident.notes);
-    finding.cited.clone_from(&incident.evidence);
-    finding.changes.clone_from(&incident.changes);
     finding.help.clone_from(&incident.help);
-    finding.measured = Some(Arc::clone(incident));
+    finding.details = Details::Store(StoreDetails {
+        cited: incident.evidence.clone(),
+        changes: incident.changes.clone(),
+        measured: Some(Arc::clone(incident)),
+        ..StoreDetails::on_members(members)
+    });
     finding
 }

@@ -188,7 +188,7 @@ fn the_query_of_a_raft_timer_fits_every_program_that_embeds_hashicorp_raft() {
     }
 
     let analysis = analyzed(&[&text]);
-    let query = &analysis.report().findings[0].changes[0].query;
+    let query = &analysis.report().findings[0].store().changes[0].query;
     assert!(query.contains(r#"__name__=~".+_raft_leader_dispatchLog_sum""#), "{query}");
 }
 

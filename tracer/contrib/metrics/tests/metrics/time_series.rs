@@ -87,7 +87,7 @@ fn a_healthy_cluster_has_three_members_and_no_finding() {
 #[test]
 fn the_table_has_the_cause_first_and_says_why_an_fsync_is_a_symptom() {
     let analysis = analyzed(&[&Recording::new(Fault::Throttling).text()]);
-    let changes = &analysis.report().findings[0].changes;
+    let changes = &analysis.report().findings[0].store().changes;
 
     let causes: Vec<_> =
         changes.iter().take_while(|change| change.is_cause).map(|change| &*change.signal).collect();
@@ -185,8 +185,15 @@ fn logged_symptoms_join_the_cause_that_metrics_measured() {
 
     let analysis = analyzed(&[&log, &Recording::new(Fault::Throttling).text()]);
     let [finding] = &analysis.report().findings[..] else { panic!("{analysis}") };
-    assert_eq!((finding.cause, finding.affected), (Some(Cause::RuntimeStall), 7), "{analysis}");
-    assert!(finding.cited.iter().any(|line| line.text.contains("slow fsync")), "{analysis}");
+    assert_eq!(
+        (finding.cause, finding.impact.affected),
+        (Some(Cause::RuntimeStall), 7),
+        "{analysis}"
+    );
+    assert!(
+        finding.store().cited.iter().any(|line| line.text.contains("slow fsync")),
+        "{analysis}"
+    );
 }
 
 #[test]
@@ -353,9 +360,9 @@ fn each_group_of_many_dumps_names_and_cites_its_own_members() {
     };
     assert!(!report.contains("all members"), "{report}");
     for finding in [first, second] {
-        let cited = finding.cited[0].node.name.to_string();
+        let cited = finding.store().cited[0].node.name.to_string();
         assert!(finding.at_fault.iter().any(|place| place.to_string() == cited), "{report}");
         assert!(report.contains(&finding.headline), "{report}");
     }
-    assert!(report.contains(&first.cited[0].to_string()), "{report}");
+    assert!(report.contains(&first.store().cited[0].to_string()), "{report}");
 }

@@ -135,10 +135,11 @@ pub(crate) fn assign(
     let total_ns = times_ns.iter().copied().fold(0, u64::saturating_add);
     for (at, Draft { finding, .. }) in drafts.iter_mut().enumerate() {
         let row = CauseRow::new(requests[at], failed[at], times_ns[at]);
-        finding.row = Some(CauseRow { shared_requests: sums[at].shared.round() as u64, ..row });
-        if finding.share_of == ShareOf::ExcessTime {
-            let own_ns = if finding.is_current() { times_ns[at] } else { finding.excess_ns };
-            finding.share = (own_ns as f64 / total_ns.max(1) as f64).min(1.0);
+        finding.impact.row =
+            Some(CauseRow { shared_requests: sums[at].shared.round() as u64, ..row });
+        if finding.impact.share_of == ShareOf::ExcessTime {
+            let own_ns = if finding.is_current() { times_ns[at] } else { finding.impact.excess_ns };
+            finding.impact.share = (own_ns as f64 / total_ns.max(1) as f64).min(1.0);
         }
     }
 
@@ -244,7 +245,7 @@ fn owner(claimants: &[Claimant], lost_ns: f64) -> Option<&Claimant> {
 fn claimants(cx: &Context<'_>, drafts: &[Draft<'_>]) -> Vec<Vec<Claimant>> {
     let mut all: Vec<Vec<Claimant>> = cx.data.current().iter().map(|_| Vec::new()).collect();
     for (index, Draft { finding, candidate, .. }) in drafts.iter().enumerate() {
-        if !finding.is_current() || finding.share_of == ShareOf::AllTime {
+        if !finding.is_current() || finding.impact.share_of == ShareOf::AllTime {
             continue;
         }
 

@@ -13,8 +13,8 @@ use std::ops::Range;
 use raftlens_analysis::internal::prepare::attributes::NONE;
 use raftlens_analysis::internal::results::confidence::Confidence;
 use raftlens_analysis::internal::results::finding::{
-    ChangedPart, Component, ComponentPart, Finding, FindingLatency, FindingTable, Novelty, Pattern,
-    ReasonKind, ShareOf,
+    ChangedPart, Component, ComponentPart, Details as FindingDetails, Finding, FindingLatency,
+    FindingTable, Impact, Novelty, Pattern, ReasonKind, ServiceDetails, ShareOf,
 };
 use raftlens_analysis::internal::results::place::Place;
 use raftlens_analysis::internal::stats::bursts::Bursts;
@@ -73,7 +73,9 @@ impl Draft<'_> {
                 candidate.to_mut().effects[0].latency = latency;
             }
             if let Some((window, shift_ns)) = counted::trimmed_period(cx, &candidate, counted) {
-                finding.window = Some(window);
+                if let FindingDetails::Service(service) = &mut finding.details {
+                    service.window = Some(window);
+                }
                 candidate.to_mut().effects[0].shift_ns = shift_ns;
             }
         }
@@ -101,7 +103,7 @@ pub(super) fn drafts<'a>(
     // A guess about the edge of another finding is no second cause.
     let is_remainder = |Draft { finding, candidate, .. }: &Draft<'_>| {
         finding.confidence == Confidence::Possible
-            && finding.share_of == ShareOf::ExcessTime
+            && finding.impact.share_of == ShareOf::ExcessTime
             && candidate.excess_ns < slow.excess_ns * MIN_GUESSED_SHARE
     };
     if !drafts.iter().all(is_remainder) {
@@ -211,31 +213,40 @@ fn draft<'a>(
         kind: details.kind(candidate),
 
         confidence: candidate.confidence,
-        novelty,
-        is_inconclusive: data.has_baseline() && novelty.is_none(),
-        is_minor: is_minor(cx, candidate, slow),
         component: data.component(key.operation, key.part, key.callee),
-        suspects: candidate.blame.as_ref().map(|blame| blame.services.clone()).unwrap_or_default(),
-        pattern: details.pattern,
-        predicate: predicates.next(),
-        also: predicates.collect(),
-        window: candidate.window,
-        excess_ns: candidate.excess_ns as u64,
-        share: match share_of {
-            ShareOf::Requests => weight / cx.requests,
-            ShareOf::AllTime => (candidate.excess_ns / cx.total_ns.max(1.0)).min(1.0),
-            // That takes the other findings too: see `losses.rs`.
-            ShareOf::ExcessTime => 0.0,
+        impact: Impact {
+            excess_ns: candidate.excess_ns as u64,
+            share: match share_of {
+                ShareOf::Requests => weight / cx.requests,
+                ShareOf::AllTime => (candidate.excess_ns / cx.total_ns.max(1.0)).min(1.0),
+                // That takes the other findings too: see `losses.rs`.
+                ShareOf::ExcessTime => 0.0,
+            },
+            share_of,
+            affected: weight.round() as u64,
+            counts,
+            error_rates: candidate.rates,
+            novelty,
+            is_inconclusive: data.has_baseline() && novelty.is_none(),
+            is_minor: is_minor(cx, candidate, slow),
+            ..Impact::default()
         },
-        share_of,
-        affected: weight.round() as u64,
-        counts,
-        error_rates: candidate.rates,
-        table: table(cx, candidate, &is_affected),
-        parts: parts(cx, candidate),
+        details: FindingDetails::Service(ServiceDetails {
+            suspects: candidate
+                .blame
+                .as_ref()
+                .map(|blame| blame.services.clone())
+                .unwrap_or_default(),
+            pattern: details.pattern,
+            predicate: predicates.next(),
+            also: predicates.collect(),
+            window: candidate.window,
+            table: table(cx, candidate, &is_affected),
+            parts: parts(cx, candidate),
+            culprits: examples.iter().map_while(|row| details.culprit(cx, *row)).collect(),
+        }),
 
         examples: examples.iter().map(|row| data.row(*row).trace_id).collect(),
-        culprits: examples.iter().map_while(|row| details.culprit(cx, *row)).collect(),
         requests: (0..has.len())
             .filter(|row| keeps_requests && is_listed(*row))
             .map(|row| data.rows[row].trace_id)
@@ -377,11 +388,12 @@ fn place_at_fault(finding: &Finding, details: &Details) -> Option<Place> {
 
     // A caller that makes too many calls is at fault, however fast each one is.
     let component = &finding.component;
-    if matches!(finding.pattern, Some(Pattern::RepeatedCalls | Pattern::CallsInSequence)) {
+    if matches!(finding.service().pattern, Some(Pattern::RepeatedCalls | Pattern::CallsInSequence))
+    {
         return Component { part: ComponentPart::Request, ..component.clone() }.place();
     }
 
-    match &finding.suspects[..] {
+    match &finding.service().suspects[..] {
         _ if finding.kind == ReasonKind::Traffic => None,
         [caller, callee] => {
             Some(Place::link(Place::Service(caller.clone()), Place::Service(callee.clone())))

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use raftlens_analysis::internal::results::figures::dated_time_range;
 use raftlens_analysis::internal::results::finding::{
-    ComponentPart, Finding, Pattern, ReasonKind, Test, Window,
+    ComponentPart, Details as FindingDetails, Finding, Pattern, ReasonKind, Test, Window,
 };
 use raftlens_analysis::internal::results::label::FindingLabel;
 use raftlens_analysis::internal::tuning::TUNING;
@@ -66,7 +66,7 @@ pub(super) fn describe(
 ) {
     let text = Text { cx, candidate, details, counted };
     let (label, headline) = text.headline(finding);
-    let window = finding.window.map(|window| when(cx, window)).unwrap_or_default();
+    let window = finding.service().window.map(|window| when(cx, window)).unwrap_or_default();
     let holder = details
         .holder
         .as_ref()
@@ -74,7 +74,9 @@ pub(super) fn describe(
         .unwrap_or_default();
     (finding.label, finding.headline) = (label.as_str(), format!("{headline}{holder}{window}"));
     let versions = text.versions(finding);
-    if let (Some(table), Some(versions)) = (&mut finding.table, versions) {
+    if let FindingDetails::Service(service) = &mut finding.details
+        && let (Some(table), Some(versions)) = (&mut service.table, versions)
+    {
         table
             .columns
             .iter_mut()
@@ -84,8 +86,10 @@ pub(super) fn describe(
     finding.evidence = text.evidence(finding);
 
     // Transit time says where the time went and not why, so no step follows from it.
-    let pattern =
-        finding.pattern.filter(|pattern| !candidate.is_outcome() && *pattern != Pattern::OnTheWay);
+    let pattern = finding
+        .service()
+        .pattern
+        .filter(|pattern| !candidate.is_outcome() && *pattern != Pattern::OnTheWay);
     let other = match &candidate.basis {
         _ if details.holder.is_some() => {
             Some("look for a lock or a thread that both use, and release it before the slow step")
@@ -139,7 +143,7 @@ impl Text<'_> {
     fn headline(&self, finding: &Finding) -> (FindingLabel, String) {
         let Text { cx, candidate, details, .. } = self;
         let subject = cx.data.label(details.key.operation);
-        let predicate = finding.predicate.as_ref();
+        let predicate = finding.service().predicate.as_ref();
         let condition = predicate.map(|predicate| format!(" for {predicate}")).unwrap_or_default();
         let effect = candidate.effects.first();
         let change =
@@ -155,7 +159,7 @@ impl Text<'_> {
             ),
             (Basis::MissingCalls(_), Some(rates), ..) => {
                 let [before, after] = rates.map(percent);
-                let service = finding.suspects.join(", ");
+                let service = finding.service().suspects.join(", ");
                 (
                     FindingLabel::EarlyReturn,
                     format!(
@@ -206,9 +210,9 @@ impl Text<'_> {
                 format!("{subject}, {after:.2} calls per request{condition}"),
             ),
             (Basis::Excess, ..) => {
-                let (count, lost_ns) = match finding.row {
+                let (count, lost_ns) = match finding.impact.row {
                     Some(row) => (row.requests + row.shared_requests, row.lost_ns as f64),
-                    None => (finding.affected, candidate.excess_ns),
+                    None => (finding.impact.affected, candidate.excess_ns),
                 };
                 let (each, place) =
                     (time(lost_ns / count.max(1) as f64), self.place(candidate.key));
@@ -282,8 +286,10 @@ impl Text<'_> {
                         )
                     }
                     None => {
-                        let label =
-                            finding.pattern.map_or(FindingLabel::Outliers, FindingLabel::Pattern);
+                        let label = finding
+                            .service()
+                            .pattern
+                            .map_or(FindingLabel::Outliers, FindingLabel::Pattern);
                         (label, self.outliers(&place, effect))
                     }
                 }
@@ -327,10 +333,13 @@ impl Text<'_> {
     fn errors(&self, finding: &Finding, rates: [f64; 2]) -> String {
         let subject = self.cx.data.label(self.details.key.operation);
         let [before, after] = rates.map(percent);
-        let callee =
-            finding.suspects.first().filter(|suspect| **suspect != finding.component.service);
+        let callee = finding
+            .service()
+            .suspects
+            .first()
+            .filter(|suspect| **suspect != finding.component.service);
         let callee = callee.map(|callee| format!(" -> {callee}")).unwrap_or_default();
-        let rate = match (&finding.predicate, &self.candidate.basis) {
+        let rate = match (&finding.service().predicate, &self.candidate.basis) {
             (Some(predicate), _) => format!("{after} for {predicate} ({before} otherwise)"),
             (None, Basis::Regression) => format!("{before} -> {after}"),
             (None, _) => after,
@@ -361,6 +370,7 @@ impl Text<'_> {
             candidate.blame.clone().unwrap_or_default();
         let (mut service, added) = (services.join(" -> "), time(effect.shift_ns));
         let mut condition = finding
+            .service()
             .predicate
             .as_ref()
             .map(|predicate| format!(" for {predicate}"))
@@ -368,6 +378,7 @@ impl Text<'_> {
         if let Some([_, version]) = self.versions(finding) {
             service = format!("{service} {version}");
             condition = if finding
+                .service()
                 .predicate
                 .as_ref()
                 .is_some_and(|predicate| keys::is_service_version(&predicate.key))
@@ -457,7 +468,7 @@ impl Text<'_> {
     /// Returns the blamed service's version before and after, if it changed.
     fn versions(&self, finding: &Finding) -> Option<[String; 2]> {
         let data = self.cx.data;
-        let [service] = &finding.suspects[..] else { return None };
+        let [service] = &finding.service().suspects[..] else { return None };
         let version = |observation: &Observation| {
             let row = data.row(observation.row);
             let call = row.call(observation.call)?;
@@ -472,8 +483,11 @@ impl Text<'_> {
             all.sort_unstable();
             all
         });
-        let deployed =
-            finding.predicate.as_ref().filter(|predicate| keys::is_service_version(&predicate.key));
+        let deployed = finding
+            .service()
+            .predicate
+            .as_ref()
+            .filter(|predicate| keys::is_service_version(&predicate.key));
         let new = match deployed.map(|predicate| &predicate.test) {
             Some(Test::Equals(version)) => version,
             _ => after.get(after.len() / 2)?,

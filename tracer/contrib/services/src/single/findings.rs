@@ -11,7 +11,7 @@ use raftlens_analysis::internal::prepare::names::{component_of, label_of};
 use raftlens_analysis::internal::results::confidence::Confidence;
 use raftlens_analysis::internal::results::figures::percent;
 use raftlens_analysis::internal::results::finding::{
-    Basis, Component, ComponentPart, Finding, ReasonKind, ShareOf,
+    Basis, Component, ComponentPart, Details, Finding, Impact, ReasonKind, ServiceDetails, ShareOf,
 };
 use raftlens_analysis::internal::results::one_request::TimeReason;
 use raftlens_analysis::internal::stats::significance::Counts;
@@ -64,17 +64,23 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64, all_ns: u64)
 
             component: Component { part, ..component },
 
-            pattern: if let ReasonKind::Pattern(pattern) = reason.kind {
-                Some(pattern)
-            } else {
-                None
-            },
+            details: Details::Service(ServiceDetails {
+                pattern: if let ReasonKind::Pattern(pattern) = reason.kind {
+                    Some(pattern)
+                } else {
+                    None
+                },
+                ..ServiceDetails::default()
+            }),
 
-            excess_ns: reason.ns,
-            share: (reason.ns as f64 / all_ns.max(1) as f64).min(1.0),
-            share_of: ShareOf::AllTime,
-            affected: 1,
-            counts: Counts { slow_with: 1, slow: 1, others_with: 0, others: requests - 1 },
+            impact: Impact {
+                excess_ns: reason.ns,
+                share: (reason.ns as f64 / all_ns.max(1) as f64).min(1.0),
+                share_of: ShareOf::AllTime,
+                affected: 1,
+                counts: Counts { slow_with: 1, slow: 1, others_with: 0, others: requests - 1 },
+                ..Impact::default()
+            },
 
             evidence: error.iter().chain(&context).cloned().chain(reason.evidence).collect(),
             examples: vec![root.trace_id],

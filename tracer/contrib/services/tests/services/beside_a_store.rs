@@ -68,15 +68,15 @@ fn a_fragment_that_a_recorder_dropped_is_no_attribute_of_fast_requests() {
         }
     }
     let first = request_findings(&cluster).findings.remove(0);
-    assert_eq!((first.predicate, &*first.component.operation), (None, "get"));
+    assert_eq!((&first.service().predicate, &*first.component.operation), (&None, "get"));
 }
 
 #[test]
 fn a_process_that_admits_requests_is_not_paused() {
     let first = |is_paused| request_findings(&closed_loop(is_paused)).findings.remove(0);
-    assert_eq!(first(true).pattern, Some(Pattern::Standstill));
+    assert_eq!(first(true).service().pattern, Some(Pattern::Standstill));
     let waiting = first(false);
-    assert_eq!((waiting.pattern, &*waiting.component.operation), (None, "query"));
+    assert_eq!((waiting.service().pattern, &*waiting.component.operation), (None, "query"));
 }
 
 #[test]

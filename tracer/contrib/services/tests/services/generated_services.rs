@@ -6,7 +6,7 @@
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
 
 use raftlens_analysis::internal::analysis::pipeline::Pipeline;
-use raftlens_analysis::{Finding, Options, ReasonKind};
+use raftlens_analysis::{Options, ReasonKind};
 use raftlens_test_support::synthetic_services::{Cause, make, make_with};
 
 use crate::analyzed::analyzed;
@@ -20,13 +20,13 @@ fn injected_causes_are_the_first_finding_long_test() {
     for seed in first.parse::<u64>().unwrap()..=last.parse().unwrap() {
         let made = make(seed);
         let analysis = analyzed(made.traces);
-        let reasons: Vec<_> = analysis.report().findings.iter().map(Finding::to_reason).collect();
+        let reasons = &analysis.report().findings;
         let found = reasons.first().map(|reason| match reason.kind {
-            ReasonKind::Attribute => match reason.what.split_once(">=") {
+            ReasonKind::Attribute => match reason.subject().split_once(">=") {
                 Some((key, _)) => format!("{key}>="),
-                None => reason.what.clone(),
+                None => reason.subject(),
             },
-            kind => format!("{}: {}", kind.as_str(), reason.what),
+            kind => format!("{}: {}", kind.as_str(), reason.subject()),
         });
         let is_remote_step = found.is_some() && found == made.remote_step;
         let is_right = found.as_ref() == made.causes.first() || is_remote_step;
@@ -40,7 +40,12 @@ fn injected_causes_are_the_first_finding_long_test() {
         if !is_right {
             println!("seed {seed}: {}\n  found {found:?}", made.description);
             for reason in reasons.iter().take(4) {
-                println!("    {:.2} {} {:?}", reason.share, reason.sentence, reason.evidence);
+                println!(
+                    "    {:.2} {} {:?}",
+                    reason.impact.share,
+                    reason.sentence(),
+                    reason.evidence
+                );
             }
         }
     }
@@ -70,7 +75,7 @@ fn counts_can_be_checked() {
         }
     }
     let counted = [slow_with, slow, others_with, others];
-    let found = finding.counts;
+    let found = finding.impact.counts;
     assert_eq!([found.slow_with, found.slow, found.others_with, found.others], counted);
 }
 
@@ -86,15 +91,18 @@ fn requests_of_a_reason_are_those_that_it_counts_long_test() {
         let explained = pipeline.finish();
         let found = explained.paths.reasons();
         assert_eq!(found.slow_requests.len() as u64, found.slow);
-        for reason in &found.reasons {
-            assert!(reason.kind == ReasonKind::Failures || reason.slow == found.slow);
+        for reason in found.current() {
+            let counts = reason.impact.counts;
+            assert!(reason.kind == ReasonKind::Failures || counts.slow == found.slow);
 
             // It lists its slow requests, and those of the others that it delays.
-            let counted = reason.slow_with.max(1)..=reason.slow_with + reason.others_with;
-            assert!(counted.contains(&(reason.requests.len() as u64)), "{}", reason.sentence);
-            let named = reason.requests.iter().map(ToString::to_string);
-            let named: std::collections::HashSet<String> = named.collect();
-            assert!(reason.traces.iter().all(|trace| named.contains(trace)), "{}", reason.sentence);
+            let counted = counts.slow_with.max(1)..=counts.slow_with + counts.others_with;
+            assert!(counted.contains(&(reason.requests.len() as u64)), "{}", reason.headline);
+            assert!(
+                reason.examples.iter().all(|trace| reason.requests.contains(trace)),
+                "{}",
+                reason.headline
+            );
             kinds.push(reason.kind);
         }
     }

@@ -5,7 +5,6 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::internal::analysis::figures::Reason;
 use raftlens_analysis::internal::analysis::spans::{RequestReasons, assemble, first_failure};
 use raftlens_analysis::{Analysis, Class, Explanation, Finding, Place, Population, Request};
 use raftlens_model::internal::view::SpanView as _;
@@ -132,12 +131,12 @@ fn latency_cause(traces: &TraceSet, reasons: &RequestReasons<'_>) -> Option<Caus
         }
         _ => own_service,
     };
-    let Reason { what, kind, sentence, mut evidence, .. } = finding.to_reason();
+    let mut evidence = finding.lines();
     evidence.extend(own.map(|own| format!("this request: {}", own.sentence)));
     Some(Cause {
-        what,
-        kind: kind.as_str(),
-        sentence,
+        what: finding.subject(),
+        kind: finding.kind.as_str(),
+        sentence: finding.sentence(),
         evidence,
         service: service.to_owned(),
         ..Cause::default()
@@ -192,7 +191,7 @@ fn to_ongoing(finding: &Finding, first_ns: u64) -> Ongoing {
     Ongoing {
         cause: if finding.is_on_store() { finding.label.to_owned() } else { finding.subject() },
         sentence: format!("{}: {}", finding.label, finding.headline),
-        since_ns: finding.window.map_or(first_ns, |window| window.since_ns),
+        since_ns: finding.service().window.map_or(first_ns, |window| window.since_ns),
     }
 }
 

@@ -178,24 +178,24 @@ fn is_own_line(cited: &Evidence, request: &Attribution, entry: &Logged) -> bool 
 /// Draws a finding without a request: the cited events, over the time that they span.
 pub(in crate::rules) fn draw_finding(analysis: &Analysis, finding: &Finding) -> Sequence {
     let logs = Logs::of(analysis.log_state());
-    let lines: Vec<&Evidence> = finding.cited.iter().take(MAX_EVENTS).collect();
+    let lines: Vec<&Evidence> = finding.store().cited.iter().take(MAX_EVENTS).collect();
     let times = lines.iter().filter(|line| line.has_line()).map(|line| time_of(line, logs));
     let time_ns =
         times.reduce(|all, one| all.start.min(one.start)..all.end.max(one.end)).unwrap_or_default();
 
     let mut sequence = Sequence { time_ns: time_ns.clone(), ..Sequence::default() };
-    add_nodes(&mut sequence, &finding.cited, analysis);
+    add_nodes(&mut sequence, &finding.store().cited, analysis);
     let place = lifelines_of(&mut sequence, &finding.at_fault).first().copied();
     draw_events(&mut sequence, &lines, place, logs);
 
     // Where no cited event is the cause itself, a node that is not at fault must not get the accent.
     let cause = finding.cause_id().unwrap_or(Cause::Unknown);
     if sequence.finding_intervals().next().is_none() {
-        let details = metrics_of(&sequence, place, &finding.cited);
+        let details = metrics_of(&sequence, place, &finding.store().cited);
         let lifeline = place.unwrap_or_else(|| sequence.lifeline("cluster"));
         draw_inferred(&mut sequence, (lifeline, time_ns.clone()), cause, details);
     }
-    mark_others(&mut sequence, &finding.at_fault, (cause, time_ns), &finding.cited);
+    mark_others(&mut sequence, &finding.at_fault, (cause, time_ns), &finding.store().cited);
 
     sequence.title = headline(&sequence, &finding.headline);
     sequence.subtitle = vec![

@@ -57,7 +57,8 @@ pub(super) fn render(
 
     // Of the listed incidents, only the first is told in full, with any other that began with it.
     let lists = IncidentList::all(text.analysis);
-    let start_ns = |finding: &Finding| Some(finding.measured.as_ref()?.period_ns.as_ref()?.start);
+    let start_ns =
+        |finding: &Finding| Some(finding.store().measured.as_ref()?.period_ns.as_ref()?.start);
     let first_ns = findings.first().and_then(|(finding, _)| start_ns(finding));
     if !document.is_verbose() {
         findings.retain(|(finding, _)| start_ns(finding).is_none_or(|ns| Some(ns) == first_ns));
@@ -161,7 +162,7 @@ pub(super) fn render(
 /// Returns the details of a finding. Several clusters may have one cause, and even one headline.
 fn details_of<'a>(finding: &Finding, found: &'a LogReport) -> Option<&'a LogFinding> {
     let closeness = |own: &&LogFinding| {
-        (own.diagnosis.summary == finding.headline, own.diagnosis.evidence == finding.cited)
+        (own.diagnosis.summary == finding.headline, own.diagnosis.evidence == finding.store().cited)
     };
     let same_cause = found.findings.iter().filter(|own| Some(own.diagnosis.cause) == finding.cause);
     same_cause.min_by_key(|own| Reverse(closeness(own)))
@@ -223,7 +224,8 @@ pub(in crate::rules) fn agreement_label(found: Option<&LogReport>) -> String {
 /// Adds notes on logs and metrics that explain no request. `guidelines` are their findings.
 pub(super) fn notes(document: &mut Document, found: &LogReport, guidelines: &[&Finding]) {
     for finding in guidelines {
-        let line = finding.cited.first().map(|line| format!(" ({line})")).unwrap_or_default();
+        let line =
+            finding.store().cited.first().map(|line| format!(" ({line})")).unwrap_or_default();
         document.note(format!(
             "a metric exceeds its guideline, but explains no slow request: {}{line}",
             finding.headline
@@ -391,8 +393,8 @@ fn add_finding(
     let diagnosis = &details.diagnosis;
     findings::headline(document, finding);
     document.blank();
-    if !finding.changes.is_empty() {
-        changes::add_table(document, &finding.changes);
+    if !finding.store().changes.is_empty() {
+        changes::add_table(document, &finding.store().changes);
         document.blank();
     }
 
@@ -417,7 +419,7 @@ fn add_finding(
 
     // The table of changes has what an incident cites.
     let is_in_table = |cited: &&Evidence| {
-        !finding.changes.is_empty()
+        !finding.store().changes.is_empty()
             && diagnosis.incident.iter().any(|incident| incident.evidence.contains(cited))
     };
     let lines = diagnosis.evidence.iter().filter(|cited| !is_in_table(cited));
@@ -477,7 +479,7 @@ fn add_notes(document: &mut Document, (finding, details): Detailed<'_>, limits: 
     }
 
     if let Some(document) = document.if_verbose() {
-        let measured = finding.measured.iter().flat_map(|incident| incident.tests());
+        let measured = finding.store().measured.iter().flat_map(|incident| incident.tests());
         let confidence = format!("the cause is {}", finding.confidence);
         for line in
             finding.tag().map(|_| confidence).into_iter().chain(measured).chain(diagnosis.tests())

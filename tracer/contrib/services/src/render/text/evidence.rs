@@ -13,7 +13,7 @@ impl Text<'_> {
         let Text { cx, candidate, details, .. } = self;
         let mut lines = Vec::new();
 
-        let is_stall = finding.pattern == Some(Pattern::Standstill);
+        let is_stall = finding.service().pattern == Some(Pattern::Standstill);
         let statement = finding.component.statement.as_ref();
         let statement = statement.filter(|text| !is_stall && !finding.headline.contains(*text));
         lines.extend(statement.map(|text| format!("statement: {text}")));
@@ -66,8 +66,8 @@ impl Text<'_> {
             let values = values.map(|condition| self.cx.splitter.predicate(*condition).to_string());
             lines.push(format!("the same holds for {}", Vec::from_iter(values).join(", ")));
         }
-        if !finding.also.is_empty() {
-            let values = list(finding.also.iter().map(ToString::to_string));
+        if !finding.service().also.is_empty() {
+            let values = list(finding.service().also.iter().map(ToString::to_string));
             lines.push(format!("the same calls have {values}"));
         }
         lines

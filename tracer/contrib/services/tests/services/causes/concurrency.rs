@@ -35,7 +35,7 @@ fn fan_outs(workers: usize, apart_us: u64) -> Run {
 
 fn limits(run: Run) -> Vec<Finding> {
     let mut findings = run.findings();
-    findings.retain(|finding| finding.pattern == Some(Pattern::ConcurrencyLimit));
+    findings.retain(|finding| finding.service().pattern == Some(Pattern::ConcurrencyLimit));
     findings
 }
 
@@ -99,7 +99,10 @@ fn closed_loop(slots: usize) -> Run {
 fn a_mutex_inside_a_span_is_found_and_a_fixed_number_of_clients_is_none() {
     let found = limits(closed_loop(1));
     assert!(found[0].headline.starts_with("calls of store SELECT run one at a time"), "{found:?}");
-    assert_eq!((found[0].share_of, found[0].culprits.len()), (ShareOf::AllTime, 3));
+    assert_eq!(
+        (found[0].impact.share_of, found[0].service().culprits.len()),
+        (ShareOf::AllTime, 3)
+    );
     assert!(limits(closed_loop(100)).is_empty());
 }
 

@@ -34,7 +34,7 @@ fn with_misses(misses: impl Fn(u64) -> bool) -> Run {
 fn a_statement_that_only_slow_requests_run_is_the_finding() {
     let found = with_misses(|number| number % 4 == 0).findings();
     let [first] = &found[..] else { panic!("{:?}", found) };
-    assert_eq!((first.kind, first.affected), (ReasonKind::OtherCalls, 75));
+    assert_eq!((first.kind, first.impact.affected), (ReasonKind::OtherCalls, 75));
     let statement = "SELECT SUM(pears) FROM crates WHERE shelf = ?";
     assert_eq!(first.component.statement.as_deref(), Some(statement));
     assert_eq!(first.component.backend.as_deref(), Some("mysql"));
@@ -53,7 +53,10 @@ fn an_incident_that_the_baseline_has_too_is_not_new() {
     let run = || Run::run_with_queries(|number| if number >= 200 { 90_000 } else { 500 });
     let found = run().findings_against(run());
     assert!(!found.is_empty());
-    assert!(found.iter().all(|finding| finding.novelty == Some(Novelty::Preexisting)), "{found:?}");
+    assert!(
+        found.iter().all(|finding| finding.impact.novelty == Some(Novelty::Preexisting)),
+        "{found:?}"
+    );
 }
 
 #[test]
@@ -62,7 +65,10 @@ fn a_finding_absent_from_the_baseline_is_never_preexisting() {
         |us: u64| Run::run_with_queries(move |number| if number % 57 == 9 { us } else { 500 });
     let found = run(40_000).findings_against(run(500));
     assert!(!found.is_empty());
-    assert!(found.iter().all(|finding| finding.novelty != Some(Novelty::Preexisting)), "{found:?}");
+    assert!(
+        found.iter().all(|finding| finding.impact.novelty != Some(Novelty::Preexisting)),
+        "{found:?}"
+    );
 }
 
 #[test]
@@ -92,7 +98,7 @@ fn handled_errors_are_not_counted_as_failed_requests() {
     }
     let report = run.report();
     let errors = report.findings.iter().find(|finding| finding.is_counted()).unwrap();
-    assert_eq!((report.budgets[0].failed, errors.counts.slow), (20, 20));
+    assert_eq!((report.budgets[0].failed, errors.impact.counts.slow), (20, 20));
 }
 
 #[test]
@@ -102,7 +108,7 @@ fn a_component_with_most_of_the_excess_time_is_a_finding_without_any_pattern() {
         |number: u64| (100.0 * f64::powf(1.075, (number * 37 % 100) as f64).max(2.0)) as u64;
     let found = Run::run_with_queries(spread).findings();
     assert_eq!(found[0].component.to_string(), "store SELECT crates");
-    assert!(found.iter().map(|finding| finding.share).sum::<f64>() <= 1.0);
+    assert!(found.iter().map(|finding| finding.impact.share).sum::<f64>() <= 1.0);
 }
 
 #[test]

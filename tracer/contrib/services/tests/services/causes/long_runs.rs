@@ -48,8 +48,8 @@ fn a_cause_in_one_place_is_counted_among_all_requests_long_test() {
     let found = run.findings();
     let first = &found[0];
     assert_eq!(found[0].component.to_string(), "store SELECT crates");
-    assert_eq!(first.counts.slow + first.counts.others, 60_000);
-    assert!((2_700..3_300).contains(&found[0].affected), "{}", first.headline);
+    assert_eq!(first.impact.counts.slow + first.impact.counts.others, 60_000);
+    assert!((2_700..3_300).contains(&found[0].impact.affected), "{}", first.headline);
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn fifty_requests_in_a_million_spans_are_a_finding_long_test() {
     }
 
     let found = run.findings();
-    assert_eq!((found[0].subject().as_str(), found[0].affected), ("customer=wholesale", 50));
+    assert_eq!((found[0].subject().as_str(), found[0].impact.affected), ("customer=wholesale", 50));
 }
 
 #[test]

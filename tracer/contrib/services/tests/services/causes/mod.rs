@@ -205,7 +205,12 @@ fn failed_requests_are_explained_by_the_instance_that_they_called() {
     let first = &found[0];
     assert_eq!((first.kind, &*first.subject()), (ReasonKind::Failures, "host=10.0.0.9:80"));
     assert_eq!(
-        (first.counts.slow_with, first.counts.slow, first.counts.others_with, first.counts.others),
+        (
+            first.impact.counts.slow_with,
+            first.impact.counts.slow,
+            first.impact.counts.others_with,
+            first.impact.counts.others
+        ),
         (43, 43, 0, 257)
     );
 }
@@ -336,11 +341,11 @@ fn a_lock_holder_is_found_from_its_waiters() {
     let found = run.findings();
     let first = &found[0];
     assert_eq!(
-        (first.pattern, &*first.subject()),
+        (first.service().pattern, &*first.subject()),
         (Some(Pattern::HeldLock), "store UPDATE shelves")
     );
     assert!(first.headline.ends_with("a lock held by store POST /restock"), "{}", first.headline);
-    assert_eq!(first.culprits[0].0 % 100, 51, "the trace of the holder");
+    assert_eq!(first.service().culprits[0].0 % 100, 51, "the trace of the holder");
 }
 
 #[test]
@@ -353,7 +358,7 @@ fn a_constant_wait_is_found_and_gets_no_guess_at_a_timeout() {
     }
     let found = run.findings();
     let first = &found[0];
-    assert_eq!((&*first.subject(), first.affected), ("till GET /shelves/*", 32));
+    assert_eq!((&*first.subject(), first.impact.affected), ("till GET /shelves/*", 32));
     assert!(first.headline.contains("takes 5.00 s in 32 of 600 calls"), "{first:?}");
     assert!(first.evidence.is_empty() && first.help.is_empty(), "{first:?}");
 }
@@ -401,7 +406,10 @@ fn failures_are_counted_among_all_requests_and_not_in_a_sample() {
     let found = run.findings();
     let failures = found.iter().find(|finding| finding.kind == ReasonKind::Failures);
     assert_eq!(
-        failures.map(|finding| (finding.counts.slow, finding.counts.slow + finding.counts.others)),
+        failures.map(|finding| (
+            finding.impact.counts.slow,
+            finding.impact.counts.slow + finding.impact.counts.others
+        )),
         Some((100, 6_000))
     );
 }
@@ -420,7 +428,7 @@ fn failures_quote_their_error_message() {
     }
     let found = run.findings();
     let first = &found[0];
-    assert_eq!((&*first.component.to_string(), first.affected), ("store GET /shelves", 60));
+    assert_eq!((&*first.component.to_string(), first.impact.affected), ("store GET /shelves", 60));
     assert!(first.headline.ends_with(": KeyError: 'vat_id' of order *"), "{}", first.headline);
 }
 
@@ -501,7 +509,8 @@ fn a_change_after_a_gap_starts_at_its_first_request() {
         let query = run.about(query);
         run.request(number, number * 50_000 + pause_us, (query, 100));
     }
-    let since_ns = run.findings().iter().find_map(|finding| Some(finding.window?.since_ns));
+    let since_ns =
+        run.findings().iter().find_map(|finding| Some(finding.service().window?.since_ns));
     assert!(since_ns.unwrap().abs_diff(BEGIN_NS + 40_000 * MS) < 1_000 * MS, "{since_ns:?}");
 }
 

@@ -61,8 +61,8 @@ fn a_baseline_marks_findings_as_new_or_already_present() {
         (Run::run_with_queries(slow_shelf), Novelty::Preexisting, 0),
     ] {
         let found = Run::run_with_queries(slow_shelf).findings_against(baseline);
-        let predicate = found[0].predicate.as_ref().unwrap().to_string();
-        assert_eq!((&*predicate, found[0].novelty), ("url.path=/shelves/17", Some(novelty)));
+        let predicate = found[0].service().predicate.as_ref().unwrap().to_string();
+        assert_eq!((&*predicate, found[0].impact.novelty), ("url.path=/shelves/17", Some(novelty)));
         assert_eq!(found.iter().filter(|finding| finding.is_current()).count(), current);
     }
 }
@@ -84,13 +84,13 @@ fn sampled_traces_count_by_their_probability() {
 fn a_short_incident_has_its_start_end_and_size() {
     let incident = |number| if (160..230).contains(&number) { 200_000 } else { 500 };
     let first = &Run::run_with_queries(incident).findings()[0];
-    let window = first.window.unwrap();
+    let window = first.service().window.unwrap();
     assert_eq!((first.kind, first.confidence), (ReasonKind::Changed, Confidence::Confirmed));
     assert_eq!(
         (window.since_ns, window.until_ns),
         (BEGIN_NS + 80_000 * MS, Some(BEGIN_NS + 114_500 * MS))
     );
-    assert!((180 * MS..240 * MS).contains(&first.parts[0].more_ns), "{first:?}");
+    assert!((180 * MS..240 * MS).contains(&first.service().parts[0].more_ns), "{first:?}");
 }
 
 #[test]
@@ -104,7 +104,7 @@ fn a_stall_is_found_from_the_callers_that_wait_to_be_accepted() {
     }
     let first = &run.findings()[0];
     assert_eq!(
-        (first.pattern, &*first.subject()),
+        (first.service().pattern, &*first.subject()),
         (Some(Pattern::Standstill), "store"),
         "{first:?}"
     );
@@ -140,7 +140,10 @@ fn a_straggler_is_named_by_the_attribute_that_only_it_has() {
         }
     }
     let first = &run.findings()[0];
-    assert_eq!((&*first.subject(), first.pattern), ("shard=shard-5", Some(Pattern::OneSlowOfMany)));
+    assert_eq!(
+        (&*first.subject(), first.service().pattern),
+        ("shard=shard-5", Some(Pattern::OneSlowOfMany))
+    );
 }
 
 #[test]

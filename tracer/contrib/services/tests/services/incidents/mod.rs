@@ -43,18 +43,23 @@ fn is_right(system: &System, finding: &Finding) -> bool {
         Fault::Mix => finding.kind == ReasonKind::Traffic,
         Fault::Global => finding.subject() == "all services",
         Fault::Pool | Fault::Mutex => {
-            finding.pattern == Some(Pattern::ConcurrencyLimit)
+            finding.service().pattern == Some(Pattern::ConcurrencyLimit)
                 && component.operation == storage::LEDGER
         }
         Fault::CacheMiss => component.operation == storage::QUERY,
         Fault::HandledErrors => {
             component.operation == storage::CACHE
-                && (finding.is_counted() || finding.pattern == Some(Pattern::Retries))
+                && (finding.is_counted() || finding.service().pattern == Some(Pattern::Retries))
         }
-        Fault::SlowHost | Fault::DeadHost => {
-            finding.predicate.iter().chain(&finding.also).any(|predicate| predicate.test == host)
+        Fault::SlowHost | Fault::DeadHost => finding
+            .service()
+            .predicate
+            .iter()
+            .chain(&finding.service().also)
+            .any(|predicate| predicate.test == host),
+        _ if !finding.service().suspects.is_empty() => {
+            finding.service().suspects.contains(&service)
         }
-        _ if !finding.suspects.is_empty() => finding.suspects.contains(&service),
         _ => {
             component.service == service
                 || component.part == ComponentPart::Transit && component.callee == Some(service)
@@ -67,8 +72,8 @@ fn alarms(analysis: &Analysis) -> impl Iterator<Item = &Finding> {
     let findings = analysis.report().findings.iter();
     findings.filter(|finding| {
         finding.is_current()
-            && (finding.novelty == Some(Novelty::New)
-                || finding.pattern != Some(Pattern::RepeatedCalls))
+            && (finding.impact.novelty == Some(Novelty::New)
+                || finding.service().pattern != Some(Pattern::RepeatedCalls))
     })
 }
 
