@@ -9,7 +9,7 @@ use std::ops::Range;
 use raftlens_graph::internal::{Point, Rect};
 use raftlens_tracer::internal::model::duration::write_duration;
 use raftlens_tracer::internal::show::document::figures::{count, percent};
-use raftlens_tracer::internal::show::waterfall::{Waterfall, WaterfallLane};
+use raftlens_tracer::internal::show::request_view::{RequestView, ViewRow};
 
 use crate::canvas::{
     Anchor, FAILED, FAINT, FINDING, Font, GRID, GROUND, INK, MARGIN, OTHER, Paint, QUIET, SMALL,
@@ -41,24 +41,24 @@ const ROW_NAME: Range<f64> = 224.0..WIDTH - MARGIN;
 /// The largest number of steps on the time axis.
 const TICKS: u64 = 6;
 
-/// Returns `waterfall` as an SVG document, 880 pixels wide.
-pub fn waterfall_svg(waterfall: &Waterfall) -> String {
-    let heading = TextBlock::heading(&waterfall.title, &waterfall.subtitle, WIDTH - 2.0 * MARGIN);
-    let (texts, legend) = (row_texts(waterfall), legend(waterfall));
+/// Returns the waterfall of a request as an SVG document, 880 pixels wide.
+pub fn waterfall_svg(view: &RequestView) -> String {
+    let heading = TextBlock::heading(&view.title, &view.subtitle, WIDTH - 2.0 * MARGIN);
+    let (texts, legend) = (row_texts(view), legend(view));
 
     // The baselines of the parts, from the top down.
     let rows_y = (MARGIN + heading.height() + 22.0).round();
     let axis_y = rows_y + texts.iter().map(RowText::height).sum::<f64>() + 10.0;
-    let bottom = axis_y + 8.0 + LANE_HEIGHT * waterfall.lanes.len() as f64;
+    let bottom = axis_y + 8.0 + LANE_HEIGHT * view.rows.len() as f64;
     let height = (bottom + legend.height() + 20.0).ceil();
 
-    let mut out = Svg::new("raftlens-waterfall", &waterfall.title, WIDTH, height);
+    let mut out = Svg::new("raftlens-waterfall", &view.title, WIDTH, height);
     heading.draw(&mut out, Anchor::Start, Point { x: MARGIN, y: MARGIN });
 
-    let scale = Scale { time_ns: waterfall.time_ns.clone(), left: AXIS.start, right: AXIS.end };
-    largest_rows(&mut out, waterfall, &texts, rows_y);
+    let scale = Scale { time_ns: view.time_ns.clone(), left: AXIS.start, right: AXIS.end };
+    largest_rows(&mut out, view, &texts, rows_y);
     axis(&mut out, &scale, axis_y, bottom);
-    lanes(&mut out, waterfall, &scale, axis_y + 8.0);
+    lanes(&mut out, view, &scale, axis_y + 8.0);
 
     out.0.open("g", &[("class", "legend")]);
     legend.draw(&mut out, Point { x: MARGIN, y: bottom + 10.0 }, draw_swatch);
@@ -97,22 +97,22 @@ impl RowText {
     }
 }
 
-fn row_texts(waterfall: &Waterfall) -> Vec<RowText> {
+fn row_texts(view: &RequestView) -> Vec<RowText> {
     let width = ROW_NAME.end - ROW_NAME.start;
-    let names: Vec<String> = waterfall.rows.iter().map(|row| row.name()).collect();
+    let names: Vec<String> = view.largest.iter().map(|row| row.name()).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let names = shorten(&names, |_, name| Font::bold(ROW_TEXT_SIZE, INK).width(name) <= width);
 
     let mut texts = Vec::new();
-    for (row, name) in waterfall.rows.iter().zip(names) {
+    for (row, name) in view.largest.iter().zip(names) {
         texts.push(RowText { name, remark: TextBlock::new(width).with(&row.remark(), SMALL) });
     }
     texts
 }
 
 /// Draws the largest rows, the first on the baseline `y`.
-fn largest_rows(out: &mut Svg, waterfall: &Waterfall, texts: &[RowText], mut y: f64) {
-    for (rank, (row, text)) in waterfall.rows.iter().zip(texts).enumerate() {
+fn largest_rows(out: &mut Svg, view: &RequestView, texts: &[RowText], mut y: f64) {
+    for (rank, (row, text)) in view.largest.iter().zip(texts).enumerate() {
         let font = if rank == 0 {
             Font::bold(ROW_TEXT_SIZE, FINDING)
         } else {
@@ -152,39 +152,33 @@ fn axis(out: &mut Svg, scale: &Scale, y: f64, bottom: f64) {
     out.0.close("g");
 }
 
-fn indent(lane: &WaterfallLane) -> f64 {
-    MARGIN + INDENT * lane.row.is_last.len().min(MAX_INDENT) as f64
+fn indent(lane: &ViewRow) -> f64 {
+    MARGIN + INDENT * lane.is_last.len().min(MAX_INDENT) as f64
 }
 
-fn lanes(out: &mut Svg, waterfall: &Waterfall, scale: &Scale, top: f64) {
+fn lanes(out: &mut Svg, view: &RequestView, scale: &Scale, top: f64) {
     let bold = Font::bold(TEXT_SIZE, INK);
-    let names: Vec<&str> = waterfall.lanes.iter().map(|lane| &*lane.row.name).collect();
+    let names: Vec<&str> = view.rows.iter().map(|lane| &*lane.name).collect();
     let names = shorten(&names, |at, name| {
-        let lane = &waterfall.lanes[at];
-        indent(lane) + bold.width(name) + bold.width(&lane.row.suffix) <= NAME_END
+        let lane = &view.rows[at];
+        indent(lane) + bold.width(name) + bold.width(&lane.suffix) <= NAME_END
     });
 
-    for (at, (lane, name)) in waterfall.lanes.iter().zip(names).enumerate() {
+    for (at, (lane, name)) in view.rows.iter().zip(names).enumerate() {
         let middle = top + LANE_HEIGHT * (at as f64 + 0.5);
         let y = middle + 4.0;
         let rank = lane.marks.iter().filter_map(|mark| mark.rank).min();
         let font = match rank {
-            _ if lane.row.is_collapsed => Font::new(TEXT_SIZE, QUIET),
+            _ if lane.is_collapsed => Font::new(TEXT_SIZE, QUIET),
             Some(_) => Font::bold(TEXT_SIZE, paint_of(rank)),
             None => Font::new(TEXT_SIZE, INK),
         };
 
         out.0.open("g", &[("class", "lane")]);
-        let tooltip: String = lane.row.name.chars().take(500).collect();
+        let tooltip: String = lane.name.chars().take(500).collect();
         out.0.element("title", &[], &tooltip);
-        out.label(
-            &(name + &lane.row.suffix),
-            font,
-            Anchor::Start,
-            Point { x: indent(lane), y },
-            WIDTH,
-        );
-        for (ns, x) in [(lane.row.total_ns, TOTAL_END), (lane.row.critical_ns, CRITICAL_END)] {
+        out.label(&(name + &lane.suffix), font, Anchor::Start, Point { x: indent(lane), y }, WIDTH);
+        for (ns, x) in [(lane.total_ns, TOTAL_END), (lane.critical_ns, CRITICAL_END)] {
             let figure = if ns == 0 { "-".to_owned() } else { write_duration(ns) };
             out.label(&figure, Font::new(TEXT_SIZE, QUIET), Anchor::End, Point { x, y }, WIDTH);
         }
@@ -229,7 +223,7 @@ fn rects<'a>(
     rects
 }
 
-fn bars(out: &mut Svg, lane: &WaterfallLane, scale: &Scale, middle: f64) {
+fn bars(out: &mut Svg, lane: &ViewRow, scale: &Scale, middle: f64) {
     for rect in rects(lane.bars.iter().map(|bar| &bar.time_ns), scale, middle, BAR_HEIGHT) {
         out.rect(&rect, 2.0, WAIT);
     }
@@ -248,7 +242,7 @@ fn bars(out: &mut Svg, lane: &WaterfallLane, scale: &Scale, middle: f64) {
     }
 }
 
-fn marks(out: &mut Svg, lane: &WaterfallLane, scale: &Scale, middle: f64) {
+fn marks(out: &mut Svg, lane: &ViewRow, scale: &Scale, middle: f64) {
     let mut styles: Vec<_> = lane.marks.iter().map(|mark| (mark.rank, mark.is_wait)).collect();
     styles.sort();
     styles.dedup();
@@ -269,14 +263,14 @@ fn marks(out: &mut Svg, lane: &WaterfallLane, scale: &Scale, middle: f64) {
 }
 
 /// Returns the keys that the picture uses.
-fn legend(waterfall: &Waterfall) -> Legend<Option<Paint>> {
-    let bars = || waterfall.lanes.iter().flat_map(|lane| &lane.bars);
-    let marks = || waterfall.lanes.iter().flat_map(|lane| &lane.marks);
+fn legend(view: &RequestView) -> Legend<Option<Paint>> {
+    let bars = || view.rows.iter().flat_map(|lane| &lane.bars);
+    let marks = || view.rows.iter().flat_map(|lane| &lane.marks);
     let largest =
-        waterfall.rows.first().map(|row| format!("largest row: {}", write_duration(row.ns)));
+        view.largest.first().map(|row| format!("largest row: {}", write_duration(row.ns)));
     let keys = [
         (Some(FINDING), largest.as_deref().unwrap_or_default(), largest.is_some()),
-        (Some(OTHER), "next rows", waterfall.rows.len() > 1),
+        (Some(OTHER), "next rows", view.largest.len() > 1),
         (Some(INK), "rest of the critical path", marks().any(|mark| mark.rank.is_none())),
         (Some(WAIT), "span", true),
         (Some(FAILED), "failed", bars().any(|bar| bar.has_failed)),

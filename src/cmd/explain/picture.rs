@@ -4,7 +4,7 @@ use anyhow::{Result, bail};
 use clap::ValueEnum;
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::show::waterfall::Waterfall;
+use raftlens_tracer::internal::show::request_view::RequestView;
 use raftlens_viz::sequence::Sequence;
 
 use super::others::Choice;
@@ -41,13 +41,16 @@ pub(super) fn write(
     let is_waterfall = match kind {
         Some(kind) => kind == PictureKind::Waterfall,
         None => {
-            !is_mermaid && choice.trace.is_some_and(|id| Waterfall::suits(analysis, assembly, id))
+            !is_mermaid
+                && choice
+                    .trace
+                    .is_some_and(|id| RequestView::is_in_one_service(analysis, assembly, id))
         }
     };
 
     if is_waterfall {
         let Some(mut waterfall) =
-            choice.trace.and_then(|id| Waterfall::new(analysis, assembly, id))
+            choice.trace.and_then(|id| RequestView::new(analysis, assembly, id))
         else {
             bail!(Usage(
                 "--picture waterfall: the finding has no request; use `--picture sequence`".into()

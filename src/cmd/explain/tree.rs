@@ -6,7 +6,7 @@ use raftlens_tracer::internal::model::view::SpanView as _;
 use raftlens_tracer::internal::show::document::Align::{Left, Right};
 use raftlens_tracer::internal::show::document::Table;
 use raftlens_tracer::internal::show::document::figures::duration;
-use raftlens_tracer::internal::show::span_tree::{TreeOptions, TreeRow, span_tree};
+use raftlens_tracer::internal::show::request_view::{RequestView, TreeOptions, ViewRow};
 use raftlens_tracer::model::Span;
 use unicode_width::UnicodeWidthStr as _;
 
@@ -30,14 +30,13 @@ pub(super) fn table(
     is_verbose: bool,
     shows_critical: bool,
 ) -> Table {
-    let start_ns = assembly.traces().spans.get(path.root).map_or(0, |span| span.start_ns);
-    let axis_ns = start_ns..end_ns.max(start_ns.saturating_add(1));
     let options = TreeOptions {
         duration_ns: path.duration_ns(),
         max_rows: MAX_ROWS[usize::from(is_verbose)],
         is_verbose,
     };
-    let rows = span_tree(assembly, path, options);
+    let RequestView { rows, time_ns, .. } = RequestView::of_path(assembly, path, options);
+    let axis_ns = time_ns.start..end_ns.max(time_ns.start.saturating_add(1));
 
     // Without parallel work, the time on the critical path is the self time.
     let has_critical =
@@ -72,8 +71,7 @@ pub(super) fn table(
 
         let prefix = branches(&row.is_last, level_width, width - MIN_NAME_WIDTH);
         cells.push(name(prefix, row, &names, if is_verbose { usize::MAX } else { width }));
-        let spans = row.spans.iter().chain(&row.hidden).map(|at| &assembly.traces().spans[*at]);
-        cells.push(bar(spans.map(|span| span.start_ns..span.end_ns), &axis_ns));
+        cells.push(bar(row.bars.iter().map(|bar| bar.time_ns.clone()), &axis_ns));
         table.row(cells);
     }
     table
@@ -87,7 +85,7 @@ pub(super) fn label(assembly: &Assembly<'_>, span: &Span) -> String {
 }
 
 /// Returns the name of a row after its branches, in about `width` columns.
-fn name(prefix: String, row: &TreeRow, names: &[&str], width: usize) -> String {
+fn name(prefix: String, row: &ViewRow, names: &[&str], width: usize) -> String {
     let room = width.saturating_sub(prefix.width() + row.suffix.width()).max(MIN_NAME_WIDTH / 3);
     prefix + &truncate_among(&row.name, names, room) + &row.suffix
 }

@@ -1,61 +1,27 @@
-//! The span tree of one request in a limited number of rows, for the text and the waterfall.
+//! Fits the span tree of one request into a limited number of rows.
 //!
 //! Sibling spans of the same operation share a row, and so do their children, as in a flame graph
 //! (`nodes.rs`). The rows go where the time is (`select.rs`). What remains is collapsed, and a collapsed
 //! row counts all spans that it hides.
 
-mod nodes;
-mod select;
-
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::SpanView as _;
 
+use super::nodes::{Nodes, SpanTreeNode};
+use super::select::SpanTreeSelection;
+use super::{TreeOptions, ViewRow};
 use crate::attribution::critical_path::CriticalPath;
 use crate::results::figures::count;
-use nodes::{Nodes, SpanTreeNode};
-use select::SpanTreeSelection;
 
 /// Without `is_verbose`, spans under 1/N of the request get no row.
 const NEGLIGIBLE_DIVISOR: u64 = 100;
 
-/// What a tree shows.
-#[derive(Clone, Copy, Debug)]
-pub struct TreeOptions {
-    /// The length of the request, in nanoseconds.
-    pub duration_ns: u64,
-    /// The number of rows, without those for collapsed siblings.
-    pub max_rows: usize,
-    /// Whether short spans and wrappers get rows too.
-    pub is_verbose: bool,
-}
-
-/// The spans of one operation under one row, or collapsed spans.
-#[derive(Clone, Debug, Default)]
-pub struct TreeRow {
-    /// For each level below the root, whether the row or its ancestor is the last one there.
-    pub is_last: Vec<bool>,
-    /// The operation, after its service if that is not the parent's; or what is collapsed.
-    pub name: String,
-    /// The number of calls, wrappers and failures, and whether the parent is inferred.
-    pub suffix: String,
-    pub is_collapsed: bool,
-    /// The outermost spans that it stands for, as indices into the span set.
-    pub spans: Vec<usize>,
-    /// Its other spans: wrappers, or hidden descendants.
-    pub hidden: Vec<usize>,
-    /// The sum of the durations of `spans`, in nanoseconds.
-    pub total_ns: u64,
-    /// The self time and the critical-path time of all its spans, in nanoseconds.
-    pub self_ns: u64,
-    pub critical_ns: u64,
-}
-
 /// Returns the rows of the request that has this critical path, from the top down.
-pub fn span_tree(
+pub(super) fn span_tree(
     assembly: &Assembly<'_>,
     path: &CriticalPath,
     options: TreeOptions,
-) -> Vec<TreeRow> {
+) -> Vec<ViewRow> {
     let nodes = Nodes::new(assembly, path, !options.is_verbose).all;
     let least_ns = if options.is_verbose { 0 } else { options.duration_ns / NEGLIGIBLE_DIVISOR };
     let selection = SpanTreeSelection::new(&nodes, options, least_ns);
@@ -73,7 +39,7 @@ struct Writer<'a> {
     nodes: &'a [SpanTreeNode<'a>],
     selection: SpanTreeSelection,
     least_ns: u64,
-    rows: Vec<TreeRow>,
+    rows: Vec<ViewRow>,
 }
 
 impl Writer<'_> {
@@ -85,7 +51,7 @@ impl Writer<'_> {
 
         let node = &self.nodes[at];
         let service = if node.service == parent_service { "" } else { node.service };
-        self.rows.push(TreeRow {
+        self.rows.push(ViewRow {
             is_last: is_last.clone(),
             name: format!("{service} {}", node.name).trim().to_owned(),
             suffix: self.suffix(node),
@@ -95,6 +61,7 @@ impl Writer<'_> {
             total_ns: node.total_ns,
             self_ns: node.self_ns,
             critical_ns: node.critical_ns,
+            ..ViewRow::default()
         });
 
         let (shown, hidden): (Vec<usize>, Vec<usize>) =
@@ -137,8 +104,8 @@ impl Writer<'_> {
     }
 
     /// Adds up the subtrees of `tops`, without that of `except`.
-    fn collapse(&self, tops: &[usize], except: Option<usize>) -> TreeRow {
-        let mut row = TreeRow { is_collapsed: true, ..TreeRow::default() };
+    fn collapse(&self, tops: &[usize], except: Option<usize>) -> ViewRow {
+        let mut row = ViewRow { is_collapsed: true, ..ViewRow::default() };
         let mut open: Vec<(usize, bool)> = tops.iter().map(|top| (*top, true)).collect();
 
         while let Some((at, is_top)) = open.pop() {

@@ -1,5 +1,11 @@
-//! The content of a waterfall: the span tree of one request on a time axis, with its critical path and
-//! its largest rows. `raftlens-viz` draws it.
+//! The view of one request: its span tree on a time axis, with its critical path and its largest steps.
+//!
+//! The tree of `raftlens explain` and the waterfall both render it. The spans of a Raft read or write are
+//! its waits, as the Jaeger export has them.
+
+mod nodes;
+mod rows;
+mod select;
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -12,21 +18,21 @@ use raftlens_model::internal::view::SpanView as _;
 
 use super::jaeger_export::JaegerExport;
 use super::sequence::wording;
-use super::span_tree::{TreeOptions, TreeRow, span_tree};
 use crate::analysis::spans::{MainRequest, RequestReasons, TimeRow, TimeTable};
 use crate::analysis::{Analysis, Request};
-use crate::attribution::critical_path::{Step, StepKind};
+use crate::attribution::critical_path::{CriticalPath, Step, StepKind};
 use crate::attribution::raft::facts::Facts;
 use crate::prepare::names::{label_of, service_of};
+use rows::span_tree;
 
 /// The number of rows that are listed and marked. More colours would not be told apart.
 const MARKED_ROWS: usize = 3;
 /// The number of lanes that fit a screen below the title and the rows.
 const MAX_LANES: usize = 23;
 
-/// A waterfall of one request.
+/// One request, as every output with a time axis for its spans shows it.
 #[derive(Clone, Debug)]
-pub struct Waterfall {
+pub struct RequestView {
     /// The largest row in one sentence.
     pub title: String,
     /// The request, its trace, and what else is known about it.
@@ -34,17 +40,44 @@ pub struct Waterfall {
     /// The time axis, in nanoseconds since the Unix epoch.
     pub time_ns: Range<u64>,
     /// The largest rows of its critical-path breakdown.
-    pub rows: Vec<TimeRow>,
-    pub lanes: Vec<WaterfallLane>,
+    pub largest: Vec<TimeRow>,
+    pub rows: Vec<ViewRow>,
 }
 
-/// One row of the span tree, with its shapes.
-#[derive(Clone, Debug)]
-pub struct WaterfallLane {
-    pub row: TreeRow,
+/// What a tree shows.
+#[derive(Clone, Copy, Debug)]
+pub struct TreeOptions {
+    /// The length of the request, in nanoseconds.
+    pub duration_ns: u64,
+    /// The number of rows, without those for collapsed siblings.
+    pub max_rows: usize,
+    /// Whether short spans and wrappers get rows too.
+    pub is_verbose: bool,
+}
+
+/// The spans of one operation under one row, or collapsed spans.
+#[derive(Clone, Debug, Default)]
+pub struct ViewRow {
+    /// For each level below the root, whether the row or its ancestor is the last one there.
+    pub is_last: Vec<bool>,
+    /// The operation, after its service if that is not the parent's; or what is collapsed.
+    pub name: String,
+    /// The number of calls, wrappers and failures, and whether the parent is inferred.
+    pub suffix: String,
+    pub is_collapsed: bool,
+    /// The outermost spans that it stands for, as indices into the span set.
+    spans: Vec<usize>,
+    /// Its other spans: wrappers, or hidden descendants.
+    hidden: Vec<usize>,
+    /// The sum of the durations of `spans`, in nanoseconds.
+    pub total_ns: u64,
+    /// The self time and the critical-path time of all its spans, in nanoseconds.
+    pub self_ns: u64,
+    pub critical_ns: u64,
+    /// One for each of its spans.
     pub bars: Vec<Bar>,
     /// Its parts of the critical path, in order of time.
-    pub marks: Vec<WaterfallMark>,
+    pub marks: Vec<PathMark>,
 }
 
 /// One span.
@@ -58,18 +91,22 @@ pub struct Bar {
 
 /// One step of the critical path.
 #[derive(Clone, Debug)]
-pub struct WaterfallMark {
+pub struct PathMark {
     /// In nanoseconds since the Unix epoch.
     pub time_ns: Range<u64>,
-    /// Its index in [`Waterfall::rows`], if it is part of one.
+    /// Its index in [`RequestView::largest`], if it is part of one.
     pub rank: Option<usize>,
     /// Whether it lies before its span, where nothing was recorded.
     pub is_wait: bool,
 }
 
-impl Waterfall {
-    /// Returns the waterfall of the main request of a trace.
-    pub fn new(analysis: &Analysis, assembly: &Assembly<'_>, trace: TraceId) -> Option<Waterfall> {
+impl RequestView {
+    /// Returns the view of the main request of a trace.
+    pub fn new(
+        analysis: &Analysis,
+        assembly: &Assembly<'_>,
+        trace: TraceId,
+    ) -> Option<RequestView> {
         match analysis.main_request(assembly, trace)? {
             MainRequest::Root(root) => {
                 Some(of_request(assembly, &analysis.reasons(assembly, root), None))
@@ -78,8 +115,17 @@ impl Waterfall {
         }
     }
 
+    /// Returns the view of the request with a critical path, without titles or largest steps.
+    pub fn of_path(
+        assembly: &Assembly<'_>,
+        path: &CriticalPath,
+        options: TreeOptions,
+    ) -> RequestView {
+        with_shapes(assembly, path, span_tree(assembly, path, options), Vec::new())
+    }
+
     /// Whether the main request of a trace runs in one service, and so has no messages to draw.
-    pub fn suits(analysis: &Analysis, assembly: &Assembly<'_>, trace: TraceId) -> bool {
+    pub fn is_in_one_service(analysis: &Analysis, assembly: &Assembly<'_>, trace: TraceId) -> bool {
         let Some(MainRequest::Root(root)) = analysis.main_request(assembly, trace) else {
             return false;
         };
@@ -96,7 +142,7 @@ fn of_request(
     assembly: &Assembly<'_>,
     reasons: &RequestReasons<'_>,
     error: Option<String>,
-) -> Waterfall {
+) -> RequestView {
     let root = &assembly.traces().spans[reasons.time.path.root];
     let outcome = if root.has_failed() || error.is_some() { "failed after" } else { "took" };
     let request = format!(
@@ -105,24 +151,24 @@ fn of_request(
         write_duration(reasons.time.path.duration_ns())
     );
 
-    let mut waterfall = without_titles(assembly, &reasons.time);
-    waterfall.title = reasons.own.first().map_or(request.clone(), |first| first.sentence.clone());
+    let mut view = fitting_view(assembly, &reasons.time);
+    view.title = reasons.own.first().map_or(request.clone(), |first| first.sentence.clone());
 
     // The failure comes before the largest row, and is marked on the lane of the request.
     if error.is_some() {
         if !reasons.own.is_empty() {
-            waterfall.title = format!("{request}: {}", waterfall.title);
+            view.title = format!("{request}: {}", view.title);
         }
-        for bar in waterfall.lanes.iter_mut().take(1).flat_map(|lane| &mut lane.bars) {
+        for bar in view.rows.iter_mut().take(1).flat_map(|lane| &mut lane.bars) {
             bar.has_failed = true;
         }
     }
-    waterfall.subtitle = vec![request, wording::trace(root.trace_id)];
+    view.subtitle = vec![request, wording::trace(root.trace_id)];
 
-    let subtitle = &mut waterfall.subtitle;
+    let subtitle = &mut view.subtitle;
     subtitle.extend(error.or_else(|| reasons.failure.clone()));
     subtitle.extend(reasons.own.first().and_then(|first| first.inferred.clone()));
-    waterfall
+    view
 }
 
 /// Draws a Raft read or write as its waits, as the text and Jaeger show it.
@@ -130,20 +176,20 @@ fn of_store_request(
     analysis: &Analysis,
     assembly: &Assembly<'_>,
     request: &Request,
-) -> Option<Waterfall> {
+) -> Option<RequestView> {
     // The spans of a logged request are its waits already.
-    let view =
+    let export =
         JaegerExport::from_retained(&analysis.spans_around(request.trace_id), analysis).traces;
-    let view = Assembly::new(&view);
-    let waits = if request.is_logged() { assembly } else { &view };
+    let export = Assembly::new(&export);
+    let waits = if request.is_logged() { assembly } else { &export };
 
     let root = waits.find(request.trace_id, request.span_id)?;
     let error = request.waits().and_then(|waits| describe_error(&waits.facts));
-    let mut waterfall = of_request(waits, &analysis.reasons(waits, root), error);
+    let mut view = of_request(waits, &analysis.reasons(waits, root), error);
     if let Some(explanation) = request.explanation() {
-        waterfall.subtitle.push(format!("cause: {}", explanation.headline));
+        view.subtitle.push(format!("cause: {}", explanation.headline));
     }
-    Some(waterfall)
+    Some(view)
 }
 
 /// If a Raft read or write failed, returns its `error.type` and its message.
@@ -155,49 +201,53 @@ fn describe_error(facts: &Facts) -> Option<String> {
     Some(format!("error: {name} ({message})"))
 }
 
-fn without_titles(assembly: &Assembly<'_>, time: &TimeTable) -> Waterfall {
-    let (spans, duration_ns) = (&assembly.traces().spans, time.path.duration_ns());
-    let rows: Vec<TimeRow> = time.rows.iter().take(MARKED_ROWS).cloned().collect();
-
-    let mut lanes = Vec::new();
-    let mut lane_of: HashMap<usize, usize, RandomState> = HashMap::default();
-    for row in fitting_tree(assembly, time) {
-        lane_of.extend(row.spans.iter().chain(&row.hidden).map(|span| (*span, lanes.len())));
-
-        // Hidden descendants may outlive the outermost spans of their row.
-        let bars = row.spans.iter().chain(&row.hidden).map(|at| Bar {
-            time_ns: spans[*at].time_ns(),
-            has_failed: spans[*at].has_failed(),
-            has_inferred_parent: !row.is_collapsed && assembly.has_inferred_parent(*at),
-        });
-        lanes.push(WaterfallLane { bars: bars.collect(), row, marks: Vec::new() });
-    }
-
-    // A negligible span, or one of another trace, has no lane. Its nearest ancestor or the root stands in.
-    for step in &time.path.steps {
-        let lane = nearest_lane(assembly, &mut lane_of, step.span);
-        if let Some(lane) = lanes.get_mut(lane) {
-            lane.marks.push(mark(step, &rows));
-        }
-    }
-
-    let start_ns = spans[time.path.root].start_ns;
-    let time_ns = start_ns..start_ns.saturating_add(duration_ns);
-    Waterfall { title: String::new(), subtitle: Vec::new(), time_ns, rows, lanes }
-}
-
-/// Returns the largest tree that fits, with its collapsed rows.
-fn fitting_tree(assembly: &Assembly<'_>, time: &TimeTable) -> Vec<TreeRow> {
+/// Returns the largest view that fits a picture, with its collapsed rows.
+fn fitting_view(assembly: &Assembly<'_>, time: &TimeTable) -> RequestView {
     let duration_ns = time.path.duration_ns();
     let mut options = TreeOptions { duration_ns, max_rows: MAX_LANES, is_verbose: false };
 
     loop {
-        let tree = span_tree(assembly, &time.path, options);
-        if tree.len() <= MAX_LANES || options.max_rows <= MAX_LANES / 2 {
-            return tree;
+        let rows = span_tree(assembly, &time.path, options);
+        if rows.len() <= MAX_LANES || options.max_rows <= MAX_LANES / 2 {
+            let largest = time.rows.iter().take(MARKED_ROWS).cloned().collect();
+            return with_shapes(assembly, &time.path, rows, largest);
         }
-        options.max_rows -= (tree.len() - MAX_LANES).div_ceil(2).min(options.max_rows - 1);
+        options.max_rows -= (rows.len() - MAX_LANES).div_ceil(2).min(options.max_rows - 1);
     }
+}
+
+/// Gives rows their bars and their parts of the critical path. The view has no titles.
+fn with_shapes(
+    assembly: &Assembly<'_>,
+    path: &CriticalPath,
+    mut rows: Vec<ViewRow>,
+    largest: Vec<TimeRow>,
+) -> RequestView {
+    let spans = &assembly.traces().spans;
+    let mut lane_of: HashMap<usize, usize, RandomState> = HashMap::default();
+    for (lane, row) in rows.iter_mut().enumerate() {
+        // Hidden descendants may outlive the outermost spans of their row.
+        for &at in row.spans.iter().chain(&row.hidden) {
+            lane_of.insert(at, lane);
+            row.bars.push(Bar {
+                time_ns: spans[at].time_ns(),
+                has_failed: spans[at].has_failed(),
+                has_inferred_parent: !row.is_collapsed && assembly.has_inferred_parent(at),
+            });
+        }
+    }
+
+    // A negligible span, or one of another trace, has no lane. Its nearest ancestor or the root stands in.
+    for step in &path.steps {
+        let lane = nearest_lane(assembly, &mut lane_of, step.span);
+        if let Some(row) = rows.get_mut(lane) {
+            row.marks.push(mark(step, &largest));
+        }
+    }
+
+    let start_ns = spans.get(path.root).map_or(0, |root| root.start_ns);
+    let time_ns = start_ns..start_ns.saturating_add(path.duration_ns());
+    RequestView { title: String::new(), subtitle: Vec::new(), time_ns, largest, rows }
 }
 
 /// Returns the lane of a span or of its nearest ancestor, and remembers it for the spans on the way.
@@ -215,11 +265,11 @@ fn nearest_lane(
     lane
 }
 
-fn mark(step: &Step, rows: &[TimeRow]) -> WaterfallMark {
+fn mark(step: &Step, rows: &[TimeRow]) -> PathMark {
     let is_wait = step.doing != StepKind::Running;
     let rank = rows
         .iter()
         .position(|row| row.is_wait() == is_wait && row.spans.binary_search(&step.span).is_ok());
 
-    WaterfallMark { time_ns: step.from_ns..step.to_ns, rank, is_wait }
+    PathMark { time_ns: step.from_ns..step.to_ns, rank, is_wait }
 }
