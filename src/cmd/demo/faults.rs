@@ -115,7 +115,7 @@ pub(crate) fn unplanned(faults: &[Fault], analysis: &Analysis) -> Vec<Unplanned>
     let mut by_cause: BTreeMap<&str, Unplanned> = BTreeMap::new();
     for read in reads.filter(|read| !read.findings.is_empty()) {
         let Some(explanation) = read.explanation() else { continue };
-        if faults.iter().any(|fault| fault.explains(read.start_ns, explanation.id)) {
+        if faults.iter().any(|fault| fault.explains(read.start_ns, explanation.cause)) {
             continue;
         }
 

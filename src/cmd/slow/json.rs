@@ -19,7 +19,7 @@ pub(crate) fn request(request: &Request) -> Value {
         "duration_ns": request.duration_ns,
         "p50_ns": request.p50_ns,
         "class": request.class,
-        "cause": found.map_or("none", |found| found.id.counted_as().as_str()),
+        "cause": found.map_or("none", |found| found.cause.counted_as().as_str()),
         "at_fault": found.map_or(&[][..], |found| &found.at_fault),
         "verdict": found.map_or(NOT_SLOW, |found| &found.headline),
         "evidence": found.map_or(&[][..], |found| &found.evidence),

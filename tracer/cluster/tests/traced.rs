@@ -50,7 +50,11 @@ fn causes(traces: TraceSet) -> Vec<Cause> {
     let analysis = Analysis::from_traces(traces, &options);
     assert!(!analysis.to_string().starts_with("a sample"), "{analysis}");
 
-    analysis.requests().iter().filter_map(|request| Some(request.explanation()?.cause)).collect()
+    analysis
+        .requests()
+        .iter()
+        .filter_map(|request| Some(request.explanation()?.cause.nearest()))
+        .collect()
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -31,7 +31,7 @@ pub(super) fn reason(batch: &Batch, request: &Request, root: &Span) -> Option<Re
             title: if request.is_tail() {
                 "Latency tail".to_owned()
             } else {
-                title(explanation.id.name())
+                title(explanation.cause.name())
             },
             sentence: explanation.headline.clone(),
             evidence: explanation.evidence.clone(),

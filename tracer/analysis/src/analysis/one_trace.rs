@@ -98,7 +98,7 @@ impl Analysis {
             Some(finding) => finding.tag(),
             // Too few requests make no finding, but each still has its verdict.
             None if request.is_logged() && verdict.confidence == Confidence::Possible => None,
-            None => (verdict.id != Cause::Unknown).then(|| format!("cause[{}]", verdict.label)),
+            None => (verdict.cause != Cause::Unknown).then(|| format!("cause[{}]", verdict.label)),
         }
     }
 

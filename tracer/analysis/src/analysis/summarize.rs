@@ -98,7 +98,7 @@ fn slow_group(name: &str, group: &Group, logs: &LogState, write_logs: &LogState)
 }
 
 fn slow_request(judged: &JudgedRead) -> SlowRequest {
-    let cause = judged.verdict.id.counted_as();
+    let cause = judged.verdict.cause.counted_as();
     SlowRequest {
         trace_id: judged.read.trace_id,
         duration_ns: judged.read.duration_ns,

@@ -178,7 +178,7 @@ fn finding_in_traces(
     for (index, finding) in findings.iter().enumerate() {
         let kind = finding.cause_id().map(Cause::fault_kind);
         // An outage has no requests, and may have the label of a finding that does.
-        if kind != Some(explanation.id.fault_kind())
+        if kind != Some(explanation.cause.fault_kind())
             || finding.basis != Basis::Traces
             || finding.impact.affected == 0
         {

@@ -4,6 +4,7 @@ use raftlens_model::internal::stored_verdicts::StoredVerdict;
 use raftlens_model::{ArcStr, WaitState};
 
 use crate::attribution::raft::facts::Facts;
+use crate::attribution::raft::route::LinkId;
 use crate::attribution::timeline::store::Activity;
 use crate::prepare::stored::stored_places;
 use crate::requests::chain::Chain;
@@ -13,16 +14,15 @@ use crate::results::cause_row::Flag;
 use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::place::Place;
+use crate::stats::periods::Period;
 
 /// The cause of one slow or failed request of a store, with its evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Explanation {
-    /// The cause.
+    /// The cause. It may refine another, which is its [`nearest`](Cause::nearest).
     pub cause: Cause,
-    /// The label in reports: that of the cause, or a more specific one such as `cancelled`.
+    /// The label in reports: that of the cause, unless metrics show a more specific one.
     pub label: &'static str,
-    /// The row that has both.
-    pub id: Cause,
     /// The strength of the evidence.
     pub confidence: Confidence,
     /// The places at fault, the most suspect first; empty if the input does not show any.
@@ -50,6 +50,10 @@ pub struct Explanation {
     pub absent: Vec<i64>,
     /// The voters that its leader missed, if it never got its quorum.
     pub silent_voters: Vec<i64>,
+    /// The link and the delay of the message that showed a slow network. The table of links has the others.
+    pub(crate) late_message: Option<(LinkId, Period)>,
+    /// Whether it stands for time without spans, whose normal value is unknown.
+    pub(crate) is_remainder: bool,
 }
 
 /// What a headline names besides the places at fault.
@@ -80,6 +84,30 @@ impl Subject {
 }
 
 impl Explanation {
+    /// Creates one without a place, evidence or advice. Its confidence is that of its cause in traces.
+    pub fn new(cause: Cause, headline: impl Into<String>) -> Explanation {
+        Explanation {
+            cause,
+            label: cause.as_str(),
+            confidence: confidence(cause),
+            at_fault: Vec::new(),
+            wait_state: None,
+            wait_ns: 0,
+            headline: headline.into(),
+            evidence: Vec::new(),
+            cited: Vec::new(),
+            help: "",
+            subject: None,
+            blocker: None,
+            chain: None,
+            awaited: Vec::new(),
+            absent: Vec::new(),
+            silent_voters: Vec::new(),
+            late_message: None,
+            is_remainder: false,
+        }
+    }
+
     /// Returns what tells its fault from others with the same cause and place: the error of a refusal, or
     /// the recorded reason of a holdup.
     pub(crate) fn mechanism(&self) -> Option<Subject> {
@@ -109,7 +137,7 @@ impl Explanation {
         };
 
         // The facts behind a chain are still in the input, so its label and its advice hold too.
-        let is_same = cause == self.id.counted_as();
+        let is_same = cause == self.cause.counted_as();
         if is_same && self.chain.is_some() && self.headline == stored.sentence {
             return Explanation { evidence: stored.evidence, ..self };
         }
@@ -119,9 +147,8 @@ impl Explanation {
             _ => facts.specific_cause(cause),
         };
         Explanation {
-            cause: id.nearest(),
             label: id.as_str(),
-            id,
+            cause: id,
             confidence: if is_same { self.confidence } else { confidence(id) },
             at_fault: stored_places(&stored, id.nearest()),
             help: if is_same && self.headline == stored.sentence {

@@ -87,7 +87,7 @@ fn verdict(request: &Request) -> Vec<Attribute> {
         _ => return vec![text(stored::CLASS, "normal")],
     };
 
-    let id = explanation.id;
+    let id = explanation.cause;
     let cause = if id.is_traced_outage() { id } else { id.counted_as() };
     let mut attributes = vec![
         text(stored::CLASS, if request.reaches_threshold { "slow" } else { "failed" }),

@@ -66,7 +66,11 @@ fn attributed(spans: Vec<Span>) -> Attribution {
 fn verdict(read: &Attribution) -> Explanation {
     let baseline = ReadBaseline::default();
     let verdict = explain_traced(&baseline.complete(read.clone()), &baseline);
-    assert_eq!(verdict.evidence.is_empty(), verdict.cause == Cause::Unknown, "{verdict:?}");
+    assert_eq!(
+        verdict.evidence.is_empty(),
+        verdict.cause.nearest() == Cause::Unknown,
+        "{verdict:?}"
+    );
     verdict
 }
 
@@ -121,7 +125,7 @@ fn a_read_index_read_has_mailbox_batch_quorum_and_response_waits() {
     ];
     assert_eq!(times(&read), expected);
     let verdict = verdict(&read);
-    assert_eq!((verdict.cause, verdict.wait_ns), (Cause::QuorumVoter, 800));
+    assert_eq!((verdict.cause.nearest(), verdict.wait_ns), (Cause::QuorumVoter, 800));
     assert!(verdict.headline.contains("store 3"), "{verdict:?}");
 }
 
@@ -144,7 +148,7 @@ fn a_confirmed_read_has_apply_wait_or_head_of_line_blocking() {
         spans[5] = late;
         let read = attributed(spans);
         assert_eq!(read.in_state_ns(state), 4_700);
-        assert_eq!(verdict(&read).cause, cause);
+        assert_eq!(verdict(&read).cause.nearest(), cause);
     }
 }
 
@@ -175,7 +179,7 @@ fn a_follower_read_waits_for_the_read_index_response() {
     assert_eq!(read.in_state_ns(WaitState::AskLeader), 770);
     assert_eq!(read.in_state_ns(WaitState::Quorum), 10);
     assert_eq!(read.in_state_ns(WaitState::LeaderAnswer), 90);
-    assert_eq!(verdict(&read).cause, Cause::ReadIndexLate);
+    assert_eq!(verdict(&read).cause.nearest(), Cause::ReadIndexLate);
 }
 
 #[test]
@@ -211,8 +215,8 @@ fn a_delayed_heartbeat_is_no_late_read_index() {
         spans[3] = Span { start_ns: 850, end_ns: 852, ..heartbeat };
         verdict(&attributed(spans))
     };
-    assert_eq!(kept(600).cause, Cause::DiskSync);
-    assert_eq!(kept(0).cause, Cause::QuorumSlow);
+    assert_eq!(kept(600).cause.nearest(), Cause::DiskSync);
+    assert_eq!(kept(0).cause.nearest(), Cause::QuorumSlow);
     assert!(kept(0).headline.contains("was held on store 1"), "{:?}", kept(0));
 }
 
@@ -224,7 +228,7 @@ fn a_lease_read_has_local_reader_and_snapshot_time() {
             .int("wait.snapshot_ns", 80),
     ]);
     assert_eq!(times(&read), [(WaitState::LocalReader, 20), (WaitState::EngineSnapshot, 80)]);
-    assert_eq!(verdict(&read).cause, Cause::EngineSnapshot);
+    assert_eq!(verdict(&read).cause.nearest(), Cause::EngineSnapshot);
 }
 
 /// A lease read of 1,000 ns, of which the caller's thread spent 900 in the engine.
@@ -247,7 +251,7 @@ fn engine_counters_explain_a_slow_engine_read() {
     ];
     assert_eq!(times(&read), expected);
     let fetched = verdict(&read);
-    assert_eq!((fetched.cause, fetched.wait_ns), (Cause::EngineBlocks, 900));
+    assert_eq!((fetched.cause.nearest(), fetched.wait_ns), (Cause::EngineBlocks, 900));
     assert!(fetched.headline.contains("on store 2: 12 blocks read"), "{fetched:?}");
 
     let scan = |read: Span, found, passed| {
@@ -255,25 +259,25 @@ fn engine_counters_explain_a_slow_engine_read() {
         verdict(&attributed(vec![read]))
     };
     let passed = scan(engine_read(), 3, 9_000);
-    assert_eq!(passed.cause, Cause::EngineTombstones);
+    assert_eq!(passed.cause.nearest(), Cause::EngineTombstones);
     assert!(passed.headline.contains("skipped 9000 tombstones"), "{passed:?}");
     // Every scan fetches blocks; the block read time distinguishes the two causes.
     let fetching = |took| {
         let blocks = engine_read().int("engine.block_reads", 40);
         scan(blocks.int("engine.block_read_ns", took), 3, 9_000)
     };
-    assert_eq!(fetching(800).cause, Cause::EngineBlocks);
-    assert_eq!(fetching(100).cause, Cause::EngineTombstones);
+    assert_eq!(fetching(800).cause.nearest(), Cause::EngineBlocks);
+    assert_eq!(fetching(100).cause.nearest(), Cause::EngineTombstones);
     // Large values: about one key per block, and the block read time covers little of the cost.
     let large = engine_read().int("engine.block_reads", 850).int("engine.block_read_ns", 200);
-    assert_eq!(scan(large, 853, 0).cause, Cause::EngineBlocks);
+    assert_eq!(scan(large, 853, 0).cause.nearest(), Cause::EngineBlocks);
     let small = engine_read().int("engine.block_reads", 10).int("engine.block_read_ns", 200);
-    assert_eq!(scan(small, 853, 0).cause, Cause::Engine);
+    assert_eq!(scan(small, 853, 0).cause.nearest(), Cause::Engine);
     assert!(fetching(100).evidence.iter().any(|line| line.contains("read 40 blocks")));
     // A scan with only a large result, and a get that found its key at once.
-    assert_eq!(scan(engine_read(), 9_000, 3).cause, Cause::Engine);
+    assert_eq!(scan(engine_read(), 9_000, 3).cause.nearest(), Cause::Engine);
     assert!(scan(engine_read(), 9_000, 3).headline.contains("large scan on store 2: 9000 keys"));
-    assert_eq!(verdict(&attributed(vec![engine_read()])).cause, Cause::Engine);
+    assert_eq!(verdict(&attributed(vec![engine_read()])).cause.nearest(), Cause::Engine);
 }
 
 #[test]
@@ -304,7 +308,7 @@ fn unrecorded_time_is_unattributed_and_unknown() {
     ]);
     let expected = [(WaitState::Quorum, 30), (WaitState::Unattributed, 70)];
     assert_eq!(times(&read), expected);
-    assert_eq!(verdict(&read).cause, Cause::Unknown);
+    assert_eq!(verdict(&read).cause.nearest(), Cause::Unknown);
 }
 
 /// The flight recorder dumps open traces in this form.
@@ -316,7 +320,7 @@ fn an_unfinished_read_names_its_last_stage() {
         span("propose", 2, 1_000..2_000).below(1).int("raft.store_id", 3),
     ]);
     let verdict = verdict(&waiting);
-    assert_eq!(verdict.cause, Cause::StillWaits);
+    assert_eq!(verdict.cause.nearest(), Cause::StillWaits);
     assert!(verdict.headline.ends_with("`propose` on store 3"), "{}", verdict.headline);
     let says = |text: &str| verdict.evidence.iter().any(|line| line.contains(text));
     assert!(says("`async_snapshot` was open"), "{:?}", verdict.evidence);
@@ -356,7 +360,7 @@ fn errors_are_causes() {
         ("region 1: no answer within 200 ms", Cause::Deadline),
     ] {
         let read = attributed(vec![span("async_snapshot", 1, 0..100).text("error", error)]);
-        assert_eq!(verdict(&read).cause, cause, "{error}");
+        assert_eq!(verdict(&read).cause.nearest(), cause, "{error}");
     }
 }
 
@@ -372,7 +376,7 @@ fn the_error_type_takes_precedence_over_the_message() {
     ] {
         let failed = span("async_snapshot", 1, 0..100).text("error.type", error_type);
         let read = attributed(vec![failed.text("error", "in other words: busy, being merged")]);
-        assert_eq!(verdict(&read).cause, cause, "{error_type}");
+        assert_eq!(verdict(&read).cause.nearest(), cause, "{error_type}");
     }
 }
 

@@ -117,7 +117,9 @@ fn check_verdicts(
     let verdicts: HashMap<_, _> = slow.map(|slow| (slow.read.trace_id, &slow.verdict)).collect();
     let is_right = |request: &&Request| {
         let verdict = verdicts.get(&request.trace);
-        verdict.is_some_and(|verdict| verdict.cause == cause && verdict.headline.contains(part))
+        verdict.is_some_and(|verdict| {
+            verdict.cause.nearest() == cause && verdict.headline.contains(part)
+        })
     };
     let is_affected =
         |request: &&Request| request.is_write == is_write && request.latency >= AFFECTED;

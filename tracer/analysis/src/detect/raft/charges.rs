@@ -5,20 +5,20 @@ use std::cmp::Reverse;
 use raftlens_model::WaitState;
 use raftlens_model::internal::duration::write_duration;
 
-use super::blame::Blame;
 use crate::attribution::timeline::store::Activity;
+use crate::requests::explanation::Explanation;
 
 /// A part of a request's time above what is normal, and its cause.
 #[derive(Clone)]
 pub(super) struct Charge {
-    pub(super) blame: Blame,
+    pub(super) blame: Explanation,
     pub(super) state: WaitState,
     pub(super) ns: u64,
 }
 
 impl Charge {
     /// Returns the blame. If the stall that it cites is only a part of the time, it also cites the sum.
-    pub(super) fn into_blame(self) -> Blame {
+    pub(super) fn into_blame(self) -> Explanation {
         let cited_ns = self.blame.blocker.as_ref().map_or(0, Activity::length_ns);
         if !self.blame.is_stall() || cited_ns >= self.ns / 2 {
             return self.blame;
@@ -35,7 +35,7 @@ pub(super) struct Charges {
 
 impl Charges {
     /// Adds a charge, or its time to one with the same cause, place and wait state.
-    pub(super) fn add(&mut self, blame: Blame, state: WaitState, ns: u64) {
+    pub(super) fn add(&mut self, blame: Explanation, state: WaitState, ns: u64) {
         let known = self
             .all
             .iter_mut()
@@ -57,7 +57,7 @@ impl Charges {
     }
 
     /// Returns the nanoseconds of the charges that `is_counted` accepts.
-    pub(super) fn sum_ns(&self, is_counted: impl Fn(&Blame) -> bool) -> u64 {
+    pub(super) fn sum_ns(&self, is_counted: impl Fn(&Explanation) -> bool) -> u64 {
         let counted = self.all.iter().filter(|charge| is_counted(&charge.blame));
         counted.fold(0, |sum, charge| sum.saturating_add(charge.ns))
     }

@@ -3,17 +3,16 @@
 use raftlens_model::WaitState;
 use raftlens_model::internal::duration::write_duration;
 
-use super::blame::Blame;
 use super::evidence::on_store;
 use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::client_side::{BACKOFF, READ_POOL, READ_POOL_FULL, SAFE_TS};
 use crate::attribution::raft::facts::Facts;
 use crate::attribution::timeline::store::MIN_SLOW_NS;
-use crate::requests::explanation::Subject;
+use crate::requests::explanation::{Explanation, Subject};
 use crate::results::cause::Cause;
 
 /// Explains a wait in a read pool, or a refusal, by the work that its threads had.
-pub(super) fn read_pool_cause(facts: &Facts) -> Blame {
+pub(super) fn read_pool_cause(facts: &Facts) -> Explanation {
     let longest = facts.client_side_steps(READ_POOL).max_by_key(|wait| wait.ns);
     let (work, help) = match longest.map_or("", |wait| &wait.says) {
         "scans" => ("scans", "find the largest scans, and limit their size or their concurrency"),
@@ -31,7 +30,7 @@ pub(super) fn read_pool_cause(facts: &Facts) -> Blame {
         "" => format!("read pool wait{on}"),
         work => format!("read pool{on} busy with {work}"),
     };
-    let blame = Blame::new(Cause::StoreQueue, sentence).on(facts.store).advising(help);
+    let blame = Explanation::new(Cause::StoreQueue, sentence).on(facts.store).advising(help);
     match facts.first_error() {
         Some(READ_POOL_FULL) => blame.citing("its queue was full, so the store refused the read"),
         _ => blame,
@@ -39,7 +38,7 @@ pub(super) fn read_pool_cause(facts: &Facts) -> Blame {
 }
 
 /// Explains the attempt that a read pool or a safe-ts has refused.
-pub(super) fn refusal_cause(facts: &Facts) -> Option<Blame> {
+pub(super) fn refusal_cause(facts: &Facts) -> Option<Explanation> {
     if facts.first_error() == Some(READ_POOL_FULL) {
         return Some(read_pool_cause(facts));
     }
@@ -48,7 +47,7 @@ pub(super) fn refusal_cause(facts: &Facts) -> Option<Blame> {
     let (refused, took) =
         (format!("stale reads refused{}", on_store(facts.store)), write_duration(lag.ns));
     let blame = |cause, why: &str| {
-        Blame::new(cause, format!("{refused}: {why}")).about(Subject::Error(lag.says.clone()))
+        Explanation::new(cause, format!("{refused}: {why}")).about(Subject::Error(lag.says.clone()))
     };
 
     let blame = match &*lag.says {
@@ -67,7 +66,7 @@ pub(super) fn refusal_cause(facts: &Facts) -> Option<Blame> {
 
 /// Whether a fault that the walk has found replaces the verdict of a read. A wait in a read pool has
 /// nothing to do with Raft, so only a pause of the whole process does.
-pub(super) fn is_replaced_by(verdict: &Blame, fault: &Blame) -> bool {
+pub(super) fn is_replaced_by(verdict: &Explanation, fault: &Explanation) -> bool {
     verdict.cause != Cause::StoreQueue || fault.cause == Cause::RuntimeStall
 }
 

@@ -2,10 +2,10 @@
 
 use raftlens_model::WaitState;
 
-use super::blame::Blame;
 use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::engine::counted;
 use crate::detect::raft::evidence::on_store;
+use crate::requests::explanation::Explanation;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 
@@ -15,10 +15,11 @@ const KEYS_PER_BLOCK: u64 = 24;
 
 /// Explains a slow engine read. Cache misses are the cause if they took most of the time, or cost more
 /// than the scanned keys can have.
-pub(crate) fn engine_cause(read: &Attribution) -> Blame {
+pub(crate) fn engine_cause(read: &Attribution) -> Explanation {
     let on = on_store(read.facts.store);
     let Some(used) = read.facts.engine else {
-        return Blame::new(Cause::Engine, format!("slow engine read{on}")).on(read.facts.store);
+        return Explanation::new(Cause::Engine, format!("slow engine read{on}"))
+            .on(read.facts.store);
     };
     let half = read.in_state_ns(WaitState::EngineRead) / 2;
     let scanned = used.keys.unwrap_or(0).saturating_add(used.tombstones);
@@ -27,20 +28,20 @@ pub(crate) fn engine_cause(read: &Attribution) -> Blame {
     if used.block_reads > 0 && by_blocks {
         let blocks = counted(used.block_reads, "block");
         let sentence = format!("block cache misses{on}: {blocks} read");
-        return Blame::new(Cause::EngineBlocks, sentence).on(read.facts.store);
+        return Explanation::new(Cause::EngineBlocks, sentence).on(read.facts.store);
     }
     let found = used.keys.unwrap_or(0);
     if used.tombstones > found {
         let (passed, found) = (counted(used.tombstones, "tombstone"), counted(found, "key"));
         let sentence = format!("scan{on} skipped {passed} to return {found}");
-        return Blame::new(Cause::EngineTombstones, sentence).on(read.facts.store);
+        return Explanation::new(Cause::EngineTombstones, sentence).on(read.facts.store);
     }
     if found > 0 {
         let sentence = format!("large scan{on}: {}", counted(found, "key"));
-        return Blame::new(Cause::Engine, sentence).on(read.facts.store);
+        return Explanation::new(Cause::Engine, sentence).on(read.facts.store);
     }
 
     // The engine counted no work, so its thread may just as well have had no CPU.
     let sentence = format!("slow engine read{on}, without cache misses or tombstones");
-    Blame::new(Cause::Engine, sentence).on(read.facts.store).at_most(Confidence::Possible)
+    Explanation::new(Cause::Engine, sentence).on(read.facts.store).at_most(Confidence::Possible)
 }

@@ -4,7 +4,6 @@ use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::view::store_facts::FactKind;
 use raftlens_model::{ArcStr, WaitState};
 
-use super::blame::Blame;
 use super::client_side::refusal_cause;
 use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::errors::{
@@ -12,7 +11,7 @@ use crate::attribution::raft::errors::{
 };
 use crate::detect::raft::quorum::SLOW_RATIO;
 use crate::detect::raft::verdict::ReadBaseline;
-use crate::requests::explanation::Subject;
+use crate::requests::explanation::{Explanation, Subject};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 
@@ -35,12 +34,12 @@ pub(super) fn was_slow(read: &Attribution, context: &ReadBaseline) -> bool {
 pub(super) fn failure_cause(
     read: &Attribution,
     message: &str,
-    wait: Blame,
+    wait: Explanation,
     context: &ReadBaseline,
-) -> Blame {
+) -> Explanation {
     let (facts, error_type) = (&read.facts, read.facts.error_type.as_deref());
     if facts.has_stale_term() {
-        return Blame::new(Cause::Refused, REJECTED);
+        return Explanation::new(Cause::Refused, REJECTED);
     }
     if let Some(blame) = refusal_cause(facts) {
         return blame;
@@ -54,31 +53,36 @@ pub(super) fn failure_cause(
 
     match error.cause {
         Cause::LeaderChange if facts.is_traced_write() && error_type == Some("leader_changed") => {
-            Blame::new(Cause::LeaderChange, "leader election during the write")
+            Explanation::new(Cause::LeaderChange, "leader election during the write")
         }
         // Its epoch was current when it was proposed.
         Cause::EpochChange if facts.is_traced_write() && facts.role.is_some() => {
-            Blame::new(Cause::SplitOrMerge, "region split or merge during the write")
+            Explanation::new(Cause::SplitOrMerge, "region split or merge during the write")
         }
         Cause::NoLeader | Cause::LeaderChange => leader_error(read, error.cause, context)
-            .unwrap_or_else(|| Blame::of_error(error, facts.store).at_most(Confidence::Likely)),
+            .unwrap_or_else(|| {
+                Explanation::of_error(error, facts.store).at_most(Confidence::Likely)
+            }),
         // Many errors have this cause, and each keeps its own sentence.
-        Cause::Refused => Blame {
+        Cause::Refused => Explanation {
             subject: facts.error_type.clone().map(Subject::Error),
-            help: error_type.is_some_and(is_region_mismatch).then_some(REGION_MISMATCH_HELP),
-            ..Blame::of_error(error, facts.store)
+            help: error_type
+                .is_some_and(is_region_mismatch)
+                .then_some(REGION_MISMATCH_HELP)
+                .unwrap_or_default(),
+            ..Explanation::of_error(error, facts.store)
         },
-        _ => Blame::of_error(error, facts.store),
+        _ => Explanation::of_error(error, facts.store),
     }
 }
 
 /// Prints an `error.type` that the table lacks as it is.
-fn unknown_error(code: Option<&ArcStr>) -> Blame {
+fn unknown_error(code: Option<&ArcStr>) -> Explanation {
     // OpenTelemetry's `_OTHER` stands for any error.
     let blame = match code.filter(|code| **code != "_OTHER" && !is_cancellation(code)) {
-        Some(code) => Blame::new(Cause::Refused, format!("{REJECTED} with `{code}`"))
+        Some(code) => Explanation::new(Cause::Refused, format!("{REJECTED} with `{code}`"))
             .about(Subject::Error(code.clone())),
-        None => Blame::new(Cause::Refused, REJECTED),
+        None => Explanation::new(Cause::Refused, REJECTED),
     };
     if code.is_some_and(|code| is_cancellation(code)) {
         blame
@@ -87,13 +91,13 @@ fn unknown_error(code: Option<&ArcStr>) -> Blame {
     }
 }
 
-fn timeout_cause(read: &Attribution, wait: Blame, context: &ReadBaseline) -> Blame {
+fn timeout_cause(read: &Attribution, wait: Explanation, context: &ReadBaseline) -> Explanation {
     let facts = &read.facts;
     if let Some(median) = context.answered_ns.get(&facts.asked)
         && read.duration_ns < *median
     {
         let (waited, median) = (write_duration(read.duration_ns), write_duration(*median));
-        return Blame::new(
+        return Explanation::new(
             Cause::Deadline,
             format!("timed out after {waited}, below the p50 of {median}"),
         );
@@ -102,10 +106,10 @@ fn timeout_cause(read: &Attribution, wait: Blame, context: &ReadBaseline) -> Bla
     // A request that ran into its deadline has the cause of its wait, if that is known.
     let is_in_quorum = read.in_state_ns(WaitState::Quorum) > read.duration_ns / 2;
     match wait.cause {
-        Cause::QuorumSlow if is_in_quorum && wait.at_fault.is_none() && !facts.asked_leader() => {
-            Blame::new(Cause::QuorumSlow, "timed out waiting for a quorum")
+        Cause::QuorumSlow if is_in_quorum && wait.at_fault.is_empty() && !facts.asked_leader() => {
+            Explanation::new(Cause::QuorumSlow, "timed out waiting for a quorum")
         }
-        Cause::Unknown => Blame::new(Cause::Deadline, "deadline exceeded"),
+        Cause::Unknown => Explanation::new(Cause::Deadline, "deadline exceeded"),
         _ => wait,
     }
 }
@@ -115,11 +119,11 @@ pub(super) fn leader_error(
     read: &Attribution,
     cause: Cause,
     context: &ReadBaseline,
-) -> Option<Blame> {
+) -> Option<Explanation> {
     let (facts, timelines) = (&read.facts, &context.around.spans.timelines);
     let store = facts.store?;
     if cause == Cause::NoLeader || facts.first_error() == Some("leader_changed") {
-        let blame = Blame::new(Cause::NoLeader, format!("store {store} knew no leader"));
+        let blame = Explanation::new(Cause::NoLeader, format!("store {store} knew no leader"));
         return Some(blame.naming(store).at_most(Confidence::Likely).advising(
             "check that this store reaches the others, and that a majority of the voters is up",
         ));
@@ -137,10 +141,10 @@ pub(super) fn leader_error(
         let sentence = format!(
             "requests still sent to store {store}, a former leader, and not to store {leader}"
         );
-        Blame::new(Cause::StaleLeader, sentence)
+        Explanation::new(Cause::StaleLeader, sentence)
     } else {
         let sentence = format!("requests sent to store {store}, whose leader is store {leader}");
-        Blame::new(Cause::Refused, sentence)
+        Explanation::new(Cause::Refused, sentence)
             .advising("send them to the leader that the error names, or use replica reads")
     };
     Some(blame.naming(store))

@@ -4,12 +4,16 @@ use std::collections::BTreeSet;
 
 use raftlens_model::WaitState;
 
-use super::blame::Blame;
 use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::timeline::Timelines;
+use crate::requests::explanation::Explanation;
 
 /// Blames each direction that was as slow as the late message of a verdict, on the links that the request needed.
-pub(super) fn blame_slow_links(request: &Attribution, timelines: &Timelines, blame: &mut Blame) {
+pub(super) fn blame_slow_links(
+    request: &Attribution,
+    timelines: &Timelines,
+    blame: &mut Explanation,
+) {
     let Some(((from, to), delay)) = blame.late_message.take() else { return };
     let table = &timelines.link_table;
     let mut needed = BTreeSet::from([(from, to), (to, from)]);
@@ -38,7 +42,7 @@ pub(super) fn blame_slow_links(request: &Attribution, timelines: &Timelines, bla
 }
 
 /// Whether the steps on a link show that the message of a verdict was not late there, but left late.
-pub(super) fn is_refuted(timelines: &Timelines, blame: &Blame) -> bool {
+pub(super) fn is_refuted(timelines: &Timelines, blame: &Explanation) -> bool {
     let Some((link, delay)) = &blame.late_message else { return false };
     timelines.link_table.is_timed(*link) && !timelines.link_table.is_delayed(*link, delay)
 }

@@ -1,10 +1,10 @@
 //! Finds the cause of one slow or failed Raft read or write, from the spans of all stores.
 
-pub(crate) mod blame;
 mod charges;
 mod client_side;
 pub(crate) mod engine;
 pub(crate) mod evidence;
+pub(crate) mod explanations;
 pub(crate) mod failures;
 mod links;
 mod network;

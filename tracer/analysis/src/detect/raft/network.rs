@@ -6,14 +6,13 @@ use std::collections::BTreeSet;
 use raftlens_model::WaitState;
 use raftlens_model::internal::duration::write_duration;
 
-use super::blame::Blame;
 use super::evidence::{store_or, the_leader};
 use super::threads;
 use super::waits::{RaftWait, Reference};
 use crate::attribution::raft::route::{LinkId, Transit};
 use crate::attribution::timeline::coverage::Observed;
 use crate::attribution::timeline::holdups::Mechanism;
-use crate::requests::explanation::Subject;
+use crate::requests::explanation::{Explanation, Subject};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::stats::periods::{Period, length, widened};
@@ -35,7 +34,11 @@ struct End {
 }
 
 /// Explains the time in which a message was `overdue`, and that no activity accounts for.
-pub(super) fn by_exclusion(wait: &RaftWait<'_>, transit: &Transit, overdue: &Period) -> Blame {
+pub(super) fn by_exclusion(
+    wait: &RaftWait<'_>,
+    transit: &Transit,
+    overdue: &Period,
+) -> Explanation {
     let timelines = wait.timelines;
     if wait.is_self_accounting() {
         return link_cause(wait, transit.link, overdue);
@@ -49,7 +52,7 @@ pub(super) fn by_exclusion(wait: &RaftWait<'_>, transit: &Transit, overdue: &Per
         let (from, to) = transit.link;
         let sentence =
             format!("store {to} took a message of store {from} late (its queue or the link)");
-        return Blame::new(Cause::QuorumSlow, sentence).naming(to);
+        return Explanation::new(Cause::QuorumSlow, sentence).naming(to);
     }
 
     // An idle receiver had not got the message yet, and an idle sender had sent it.
@@ -102,7 +105,7 @@ pub(super) fn by_exclusion(wait: &RaftWait<'_>, transit: &Transit, overdue: &Per
 }
 
 /// Explains a message without a send time whose sender had slow fsyncs until it can have left.
-fn kept_by_sender(wait: &RaftWait<'_>, transit: &Transit) -> Option<Blame> {
+fn kept_by_sender(wait: &RaftWait<'_>, transit: &Transit) -> Option<Explanation> {
     let (sender, _) = transit.link;
     let timeline = wait.timelines.store(sender).filter(|_| !transit.has_send_time)?;
     let fsync = timeline.fsync_before_arrival(&transit.period, wait.request.facts.region)?;
@@ -115,13 +118,13 @@ fn kept_by_sender(wait: &RaftWait<'_>, transit: &Transit) -> Option<Blame> {
 
     let sentence = format!("a message was late during fsyncs on store {sender}: disk or network");
     let help = "check the fsync latency of that store first; it may send only after an fsync";
-    Some(Blame::new(Cause::QuorumSlow, sentence).on(sender).advising(help))
+    Some(Explanation::new(Cause::QuorumSlow, sentence).on(sender).advising(help))
 }
 
 /// Weakens a verdict on a link, where stalls may be missing.
-pub(super) fn or_starvation(mut blame: Blame) -> Blame {
+pub(super) fn or_starvation(mut blame: Explanation) -> Explanation {
     if blame.cause == Cause::QuorumNetwork {
-        blame.sentence.push_str(", or CPU starvation");
+        blame.headline.push_str(", or CPU starvation");
     }
     blame
         .at_most(Confidence::Possible)
@@ -129,9 +132,9 @@ pub(super) fn or_starvation(mut blame: Blame) -> Blame {
 }
 
 /// Blames a link, and names the mechanism if its timeline shows one.
-fn link_cause(wait: &RaftWait<'_>, (from, to): LinkId, overdue: &Period) -> Blame {
+fn link_cause(wait: &RaftWait<'_>, (from, to): LinkId, overdue: &Period) -> Explanation {
     let link = wait.timelines.links.get((from, to));
-    let on_link = |what: &str| Blame::of_links(what, BTreeSet::from([(from, to)]));
+    let on_link = |what: &str| Explanation::of_links(what, BTreeSet::from([(from, to)]));
 
     if let Some(bytes @ 1..) = link.map(|link| link.large_bytes(overdue)) {
         return on_link("large messages block the link")
@@ -141,7 +144,7 @@ fn link_cause(wait: &RaftWait<'_>, (from, to): LinkId, overdue: &Period) -> Blam
     }
     match link.and_then(|link| link.mechanism) {
         Some(Mechanism::PacketLoss(count)) => {
-            return Blame::of_late_message("packet loss", (from, to), overdue)
+            return Explanation::of_late_message("packet loss", (from, to), overdue)
                 .citing(format!(
                     "{count} times, a message took one TCP retransmission timeout (200 ms)"
                 ))
@@ -173,18 +176,18 @@ fn link_cause(wait: &RaftWait<'_>, (from, to): LinkId, overdue: &Period) -> Blam
             "no message on that link was much faster than {}, so it may be distance",
             write_duration(usual_ns)
         );
-        return Blame::of_round_trip("network delay", (from, to))
+        return Explanation::of_round_trip("network delay", (from, to))
             .citing(line)
             .at_most(Confidence::Possible);
     }
     if is_hop && is_alone && !wait.timelines.link_table.is_delayed((to, from), overdue) {
         return late_read_index(wait);
     }
-    Blame::of_late_message("network delay", (from, to), overdue)
+    Explanation::of_late_message("network delay", (from, to), overdue)
 }
 
 /// Describes a follower's ReadIndex request or response that was lost or late.
-pub(super) fn late_read_index(wait: &RaftWait<'_>) -> Blame {
+pub(super) fn late_read_index(wait: &RaftWait<'_>) -> Explanation {
     let (facts, questions) = (&wait.request.facts, &wait.request.facts.questions_ns);
     let leader_id = wait.timelines.leader_of(wait.request);
     let (follower, leader) = (store_or(facts.store, "a follower"), the_leader(facts.leader));
@@ -206,7 +209,7 @@ pub(super) fn late_read_index(wait: &RaftWait<'_>) -> Blame {
     let is_response =
         wait.state == WaitState::LeaderAnswer || wait.state != WaitState::AskLeader && has_arrived;
     let link = if is_response { link.map(|(follower, leader)| (leader, follower)) } else { link };
-    Blame::new(Cause::ReadIndexLate, sentence)
+    Explanation::new(Cause::ReadIndexLate, sentence)
         .on_link(link)
         .naming(facts.store.filter(|_| facts.leader.is_none()))
 }

@@ -9,7 +9,6 @@ use std::collections::BTreeSet;
 use raftlens_model::WaitState;
 use raftlens_model::internal::view::store_facts::FactKind;
 
-use super::blame::Blame;
 use super::charges::{Charge, Charges};
 use super::verdict::ReadBaseline;
 use super::waits::RaftWait;
@@ -20,6 +19,7 @@ use crate::attribution::raft::route::Transit;
 use crate::attribution::timeline::Timelines;
 use crate::attribution::timeline::states::PeerRole;
 use crate::attribution::timeline::store::ActivityKind;
+use crate::requests::explanation::Explanation;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::place::{Place, list_stores};
@@ -52,9 +52,13 @@ pub(super) fn ending_ack<'a>(
 
 /// Adds the voters that had not acked when a slow quorum was completed. Any of them could have ended the
 /// wait sooner, unless the leader itself held it up.
-pub(super) fn name_missing_voters(request: &Attribution, timelines: &Timelines, blame: &mut Blame) {
+pub(super) fn name_missing_voters(
+    request: &Attribution,
+    timelines: &Timelines,
+    blame: &mut Explanation,
+) {
     let Some(quorum) = timelines.quorum_of(request) else { return };
-    let is_on_voters = match &blame.at_fault {
+    let is_on_voters = match blame.main_place() {
         Some(place) => place.store_id() != timelines.leader_of(request),
         None => blame.cause == Cause::QuorumSlow,
     };
@@ -122,20 +126,29 @@ pub(super) fn silent_voters(request: &Attribution, timelines: &Timelines) -> Vec
 }
 
 /// Explains a quorum wait that the read should not have needed.
-pub(super) fn needless_quorum(read: &Attribution, context: &ReadBaseline) -> Option<Blame> {
+pub(super) fn needless_quorum(read: &Attribution, context: &ReadBaseline) -> Option<Explanation> {
     let (reject, lease) = (read.facts.reject.as_deref(), read.facts.lease.as_deref());
     let wait_ns = read.in_state_ns(WaitState::Quorum);
     let is_slow =
         context.quorum_ns.is_some_and(|p50_ns| wait_ns > p50_ns.saturating_mul(SLOW_RATIO));
 
     if !is_slow && (reject == Some("suspect") || lease == Some("suspect")) {
-        return Some(Blame::new(Cause::LeaseSuspect, "lease suspect, fell back to ReadIndex"));
+        return Some(Explanation::new(
+            Cause::LeaseSuspect,
+            "lease suspect, fell back to ReadIndex",
+        ));
     }
     if !is_slow && matches!(reject, Some("lease_expire" | "no_lease")) {
-        return Some(Blame::new(Cause::LeaseExpired, "lease expired, fell back to ReadIndex"));
+        return Some(Explanation::new(
+            Cause::LeaseExpired,
+            "lease expired, fell back to ReadIndex",
+        ));
     }
     (reject == Some("applied_term")).then(|| {
-        Blame::new(Cause::NewLeader, "the new leader had not yet applied an entry of its term")
+        Explanation::new(
+            Cause::NewLeader,
+            "the new leader had not yet applied an entry of its term",
+        )
     })
 }
 
@@ -208,7 +221,7 @@ impl RaftWait<'_> {
         }
         self.charge_store(ack.store, &self.period, &mut rest_ns, charges);
 
-        let late = Blame::new(
+        let late = Explanation::new(
             Cause::QuorumVoter,
             format!("late ack from store {} (link or voter)", ack.store),
         );
@@ -236,7 +249,7 @@ impl RaftWait<'_> {
         let on_voter = own
             .all
             .iter_mut()
-            .filter(|charge| charge.blame.at_fault == Some(Place::Store(ack.store)));
+            .filter(|charge| charge.blame.main_place() == Some(&Place::Store(ack.store)));
         if let Some(main) = on_voter.max_by_key(|charge| charge.ns) {
             for other in
                 self.late_voters(round, ack).filter_map(|voter| self.lateness(round, voter))
@@ -342,7 +355,9 @@ impl RaftWait<'_> {
             (None, voter) => {
                 let sentence =
                     format!("no timely ack from store {voter}, which usually completes the quorum");
-                Blame::new(Cause::QuorumVoter, sentence).on(voter).at_most(Confidence::Possible)
+                Explanation::new(Cause::QuorumVoter, sentence)
+                    .on(voter)
+                    .at_most(Confidence::Possible)
             }
         };
         causes.for_each(|other| blame.share_with(&other.blame));

@@ -3,14 +3,13 @@
 use raftlens_model::WaitState;
 use raftlens_model::internal::duration::write_duration;
 
-use super::blame::Blame;
 use super::evidence::on_store;
 use super::waits::RaftWait;
 use crate::attribution::raft::errors::NEW_LEADER;
 use crate::attribution::raft::facts::{MailboxWait, ThreadActivity};
 use crate::attribution::timeline::coverage::Observed;
 use crate::attribution::timeline::store::{Activity, ActivityKind};
-use crate::requests::explanation::Subject;
+use crate::requests::explanation::{Explanation, Subject};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::gap::GapKind;
@@ -21,30 +20,31 @@ use crate::stats::periods::{self, Period};
 const BLOCKED_REACH_NS: u64 = 60_000_000_000;
 
 /// Explains a mailbox wait by what the Raft thread did during it.
-pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> Blame {
+pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> Explanation {
     let Some(wait) = wait else {
-        return Blame::new(Cause::Unknown, "not taken from the Raft mailbox in time");
+        return Explanation::new(Cause::Unknown, "not taken from the Raft mailbox in time");
     };
     let on = on_store(wait.store);
     let blame = match (wait.largest().0, wait.region) {
-        (ThreadActivity::Disk, _) => Blame::slow_fsync(wait.store),
-        (ThreadActivity::Poller, Some(region)) => {
-            Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy with region {region}"))
-                .about(Subject::Region(region))
-        }
+        (ThreadActivity::Disk, _) => Explanation::slow_fsync(wait.store),
+        (ThreadActivity::Poller, Some(region)) => Explanation::new(
+            Cause::PollerBusy,
+            format!("Raft thread{on} busy with region {region}"),
+        )
+        .about(Subject::Region(region)),
         (ThreadActivity::Poller, None) => {
-            Blame::new(Cause::PollerBusy, format!("Raft thread{on} busy polling regions"))
+            Explanation::new(Cause::PollerBusy, format!("Raft thread{on} busy polling regions"))
         }
         // An idle thread holds a message for a reason of the protocol, which its span does not have.
         (ThreadActivity::Nobody, _) if wait.with_sender => {
             let sentence = format!("a Raft message was held{on}, whose Raft thread was idle");
-            return Blame::new(Cause::QuorumSlow, sentence).naming(wait.store);
+            return Explanation::new(Cause::QuorumSlow, sentence).naming(wait.store);
         }
         (ThreadActivity::Nobody, _) => {
-            Blame::new(Cause::RuntimeStall, format!("Raft thread{on} off-CPU"))
+            Explanation::new(Cause::RuntimeStall, format!("Raft thread{on} off-CPU"))
         }
         (ThreadActivity::Unknown, _) => {
-            Blame::new(Cause::PollerBusy, format!("queued for the Raft thread{on}"))
+            Explanation::new(Cause::PollerBusy, format!("queued for the Raft thread{on}"))
                 .at_most(Confidence::Possible)
         }
     };
@@ -52,7 +52,7 @@ pub(super) fn mailbox_cause(wait: Option<&MailboxWait>) -> Blame {
 }
 
 /// Explains a wait on a store that records what its Raft thread did meanwhile.
-pub(super) fn recorded_cause(wait: &RaftWait<'_>, recorded: Option<&MailboxWait>) -> Blame {
+pub(super) fn recorded_cause(wait: &RaftWait<'_>, recorded: Option<&MailboxWait>) -> Explanation {
     let blame = mailbox_cause(recorded);
     let Some(store) = recorded.and_then(|recorded| recorded.store) else { return blame };
 
@@ -62,7 +62,9 @@ pub(super) fn recorded_cause(wait: &RaftWait<'_>, recorded: Option<&MailboxWait>
     {
         let line =
             format!("store {store} held the ReadIndex, and had served no read since its election");
-        return Blame::new(Cause::NewLeader, NEW_LEADER).at_most(Confidence::Likely).citing(line);
+        return Explanation::new(Cause::NewLeader, NEW_LEADER)
+            .at_most(Confidence::Likely)
+            .citing(line);
     }
     if blame.cause != Cause::DiskSync && is_voter(wait, store) {
         return slow_voter(store);
@@ -75,12 +77,13 @@ fn is_voter(wait: &RaftWait<'_>, store: i64) -> bool {
     wait.state == WaitState::Quorum && wait.request.facts.acks.iter().any(|ack| ack.store == store)
 }
 
-fn slow_voter(voter: i64) -> Blame {
-    Blame::new(Cause::QuorumVoter, format!("Raft thread on store {voter} slow to ack")).on(voter)
+fn slow_voter(voter: i64) -> Explanation {
+    Explanation::new(Cause::QuorumVoter, format!("Raft thread on store {voter} slow to ack"))
+        .on(voter)
 }
 
 /// Explains a wait during an activity.
-pub(super) fn activity_cause(wait: &RaftWait<'_>, activity: &Activity) -> Blame {
+pub(super) fn activity_cause(wait: &RaftWait<'_>, activity: &Activity) -> Explanation {
     let (store, period) = (activity.store, activity.period());
 
     // The backlog after a pause is a part of that fault, and of whatever blocked the thread then.
@@ -100,20 +103,20 @@ pub(super) fn activity_cause(wait: &RaftWait<'_>, activity: &Activity) -> Blame 
     {
         return queued(wait, store, &period);
     }
-    Blame { blocker: Some(activity.clone()), ..describe(wait, activity) }
+    Explanation { blocker: Some(activity.clone()), ..describe(wait, activity) }
 }
 
-fn describe(wait: &RaftWait<'_>, activity: &Activity) -> Blame {
+fn describe(wait: &RaftWait<'_>, activity: &Activity) -> Explanation {
     let (store, length) = (activity.store, write_duration(activity.length_ns()));
     let facts = &wait.request.facts;
 
     match &activity.kind {
-        ActivityKind::Persist => Blame::slow_fsync(store).citing(format!(
+        ActivityKind::Persist => Explanation::slow_fsync(store).citing(format!(
             "an fsync (raft.persist) on store {store} took {length} during the wait"
         )),
         ActivityKind::Apply => {
             let cause = if facts.store == Some(store) {
-                Blame::apply_lag(wait.request, wait.timelines).cause
+                Explanation::apply_lag(wait.request, wait.timelines).cause
             } else if wait.timelines.leader_at(store, facts.region, activity.start_ns)
                 == Some(store)
             {
@@ -121,26 +124,27 @@ fn describe(wait: &RaftWait<'_>, activity: &Activity) -> Blame {
             } else {
                 Cause::QuorumVoter
             };
-            Blame::new(cause, format!("slow apply blocked the Raft thread on store {store}"))
+            Explanation::new(cause, format!("slow apply blocked the Raft thread on store {store}"))
                 .on(store)
                 .citing(format!(
                     "raft.apply took {length}; store {store} handled no Raft message meanwhile"
                 ))
         }
-        ActivityKind::Blocked(span) => {
-            Blame::new(Cause::RuntimeStall, format!("worker on store {store} blocked by `{span}`"))
-                .on(store)
-                .about(Subject::Span(span.clone()))
-                .advising("move that work off the async workers (spawn_blocking)")
-                .citing(format!(
-                    "`{span}` ran for {length}; store {store} handled no Raft message meanwhile"
-                ))
-        }
+        ActivityKind::Blocked(span) => Explanation::new(
+            Cause::RuntimeStall,
+            format!("worker on store {store} blocked by `{span}`"),
+        )
+        .on(store)
+        .about(Subject::Span(span.clone()))
+        .advising("move that work off the async workers (spawn_blocking)")
+        .citing(format!(
+            "`{span}` ran for {length}; store {store} handled no Raft message meanwhile"
+        )),
         ActivityKind::Busy => overloaded(wait, activity),
         ActivityKind::Stall | ActivityKind::Backlog => {
             let sentence =
                 format!("store {store} stalled (blocked worker, GC pause or CPU starvation)");
-            let blame = Blame::new(Cause::RuntimeStall, sentence)
+            let blame = Explanation::new(Cause::RuntimeStall, sentence)
                 .on(store)
                 .citing(format!("the Raft loop of store {store} was held up for {length}"));
 
@@ -160,13 +164,13 @@ fn describe(wait: &RaftWait<'_>, activity: &Activity) -> Blame {
 }
 
 /// Explains a busy thread by the Raft group that occupied it, or else as overload.
-fn overloaded(wait: &RaftWait<'_>, activity: &Activity) -> Blame {
+fn overloaded(wait: &RaftWait<'_>, activity: &Activity) -> Explanation {
     let (store, period) = (activity.store, activity.period());
     let timeline = wait.timelines.store(store);
     let handled = timeline.map_or(0, |timeline| timeline.handled_count(&period));
     let busy = |reason: &str| {
         let length = write_duration(activity.length_ns());
-        Blame::new(Cause::PollerBusy, format!("Raft thread on store {store} {reason}"))
+        Explanation::new(Cause::PollerBusy, format!("Raft thread on store {store} {reason}"))
             .on(store)
             .at_most(Confidence::Likely)
             .citing(format!(
@@ -190,18 +194,18 @@ fn overloaded(wait: &RaftWait<'_>, activity: &Activity) -> Blame {
 }
 
 /// Describes the time until the Raft thread took a request, as far as no activity accounts for it.
-pub(super) fn not_taken(wait: &RaftWait<'_>, store: i64, period: &Period) -> Blame {
+pub(super) fn not_taken(wait: &RaftWait<'_>, store: i64, period: &Period) -> Explanation {
     if wait.timelines.stalls_observed(store, period) != Observed::Complete {
         return queued(wait, store, period);
     }
 
     // No stall was recorded, and a store may collect a batch, or poll its mailbox on a timer.
-    Blame::new(Cause::Unknown, format!("waited until store {store} passed it to Raft"))
+    Explanation::new(Cause::Unknown, format!("waited until store {store} passed it to Raft"))
         .naming(store)
 }
 
 /// Explains a wait in the queue of a store that no activity accounts for.
-pub(super) fn queued(wait: &RaftWait<'_>, store: i64, period: &Period) -> Blame {
+pub(super) fn queued(wait: &RaftWait<'_>, store: i64, period: &Period) -> Explanation {
     if wait.lacks_fsyncs(store, period) {
         let inferred = like_sampled(wait, store, period, BLOCKED_REACH_NS);
         return inferred.unwrap_or_else(|| unobserved(wait, store, period, "disk or CPU"));
@@ -210,7 +214,7 @@ pub(super) fn queued(wait: &RaftWait<'_>, store: i64, period: &Period) -> Blame 
     if is_voter(wait, store) {
         return slow_voter(store).at_most(Confidence::Possible);
     }
-    Blame::new(Cause::PollerBusy, format!("queued for the Raft thread on store {store}"))
+    Explanation::new(Cause::PollerBusy, format!("queued for the Raft thread on store {store}"))
         .on(store)
         .at_most(Confidence::Possible)
 }
@@ -221,7 +225,7 @@ pub(super) fn like_sampled(
     store: i64,
     period: &Period,
     reach_ns: u64,
-) -> Option<Blame> {
+) -> Option<Explanation> {
     if wait.timelines.fsyncs_observed(store, period) != Observed::Sampled {
         return None;
     }
@@ -231,18 +235,29 @@ pub(super) fn like_sampled(
     let line = format!(
         "inferred: the spans of store {store} are sampled, and a nearby one shows this for {length}"
     );
-    Some(Blame { evidence: vec![line], ..describe(wait, &activity) }.at_most(Confidence::Likely))
+    Some(
+        Explanation { evidence: vec![line], ..describe(wait, &activity) }
+            .at_most(Confidence::Likely),
+    )
 }
 
 /// Says that a request waited for a store that the input does not show, and which causes remain.
-pub(super) fn unobserved(wait: &RaftWait<'_>, store: i64, period: &Period, causes: &str) -> Blame {
+pub(super) fn unobserved(
+    wait: &RaftWait<'_>,
+    store: i64,
+    period: &Period,
+    causes: &str,
+) -> Explanation {
     let (missing, gap) = match wait.timelines.fsyncs_observed(store, period) {
         Observed::NoSpans => ("spans are not in the input", GapKind::NoSpans),
         Observed::Sampled => ("fsyncs are sampled", GapKind::Sampled),
         _ => ("fsyncs are not in the input", GapKind::NoFsyncs),
     };
 
-    Blame::new(Cause::QuorumSlow, format!("waited for store {store}, whose {missing}: {causes}"))
-        .on(store)
-        .advising(gap.help())
+    Explanation::new(
+        Cause::QuorumSlow,
+        format!("waited for store {store}, whose {missing}: {causes}"),
+    )
+    .on(store)
+    .advising(gap.help())
 }

@@ -5,7 +5,6 @@
 
 use raftlens_model::WaitState;
 
-use super::blame::Blame;
 use super::charges::{Charge, Charges};
 use super::evidence::{on_store, store_or};
 use super::waits::RaftWait;
@@ -13,6 +12,7 @@ use super::{network, threads};
 use crate::attribution::raft::route::Transit;
 use crate::attribution::timeline::coverage::Observed;
 use crate::attribution::timeline::links::MAX_FOLLOWERS;
+use crate::requests::explanation::Explanation;
 use crate::results::cause::Cause;
 use crate::stats::periods::{self, length};
 
@@ -62,7 +62,7 @@ impl RaftWait<'_> {
         }
         if self.matters(rest_ns) {
             charges.add(
-                Blame { is_remainder: true, ..self.remainder(leader, voter) },
+                Explanation { is_remainder: true, ..self.remainder(leader, voter) },
                 self.state,
                 rest_ns,
             );
@@ -117,7 +117,7 @@ impl RaftWait<'_> {
     }
 
     /// Blames a link by a heartbeat RPC that ended with this wait, and took twice its normal time.
-    fn slow_rpc(&self, leader: i64, voter: i64) -> Option<Blame> {
+    fn slow_rpc(&self, leader: i64, voter: i64) -> Option<Explanation> {
         let links = &self.timelines.links;
         let rpc = links.get((leader, voter))?.rpc_that_ended(&self.period)?;
         if length(&rpc) / 2 < self.normal(links.normal_rtt_ns(leader, voter))
@@ -126,7 +126,7 @@ impl RaftWait<'_> {
             return None;
         }
 
-        let blame = Blame::of_round_trip("slow heartbeat RTT", (leader, voter));
+        let blame = Explanation::of_round_trip("slow heartbeat RTT", (leader, voter));
         Some(match self.timelines.stalls_observed(voter, &rpc) {
             Observed::Complete => blame,
             _ => network::or_starvation(blame),
@@ -197,7 +197,7 @@ impl RaftWait<'_> {
     }
 
     /// Says where a wait was that no timeline explains.
-    fn remainder(&self, leader: Option<i64>, voter: Option<i64>) -> Blame {
+    fn remainder(&self, leader: Option<i64>, voter: Option<i64>) -> Explanation {
         let facts = &self.request.facts;
         let is_absent =
             |store: &i64| self.timelines.fsyncs_observed(*store, &self.period) == Observed::NoSpans;
@@ -224,7 +224,7 @@ impl RaftWait<'_> {
                     "no recorded span accounts for the slow write{}",
                     on_store(facts.store)
                 );
-                return Blame::new(Cause::Unknown, sentence).naming(facts.store);
+                return Explanation::new(Cause::Unknown, sentence).naming(facts.store);
             }
             (false, Some(voter)) => {
                 format!("slow quorum, which ended with the ack of store {voter}")
@@ -234,7 +234,7 @@ impl RaftWait<'_> {
             }
             (false, None) => format!("slow quorum{on} (the slow voter is unknown)"),
         };
-        Blame::new(Cause::QuorumSlow, sentence)
+        Explanation::new(Cause::QuorumSlow, sentence)
             .naming(voter.filter(|_| !facts.is_write()).or(facts.store))
     }
 }

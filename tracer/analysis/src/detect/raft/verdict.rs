@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 use raftlens_model::WaitState;
 use raftlens_model::internal::duration::write_duration;
 
-use super::blame::Blame;
 use super::charges::{Charge, Charges};
 use super::client_side::{add_sleeps, is_replaced_by, refusal_cause};
 use super::links::blame_slow_links;
@@ -133,7 +132,7 @@ pub fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Explanation
     let is_rejected = error.is_some_and(|error| !is_timeout(facts.error_type.as_deref(), error));
     let mut blame = match (error, &facts.waits_in) {
         _ if facts.is_cancelled() && !was_slow(read, context) => {
-            Blame::new(Cause::Refused, CANCELLED)
+            Explanation::new(Cause::Refused, CANCELLED)
         }
         _ if blame.blocker.is_some() && !is_rejected => blame,
         (Some(error), _) => failure_cause(read, error, blame, context),
@@ -166,24 +165,17 @@ pub fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Explanation
         evidence.clear();
     }
 
+    let timelines = &context.around.spans.timelines;
     Explanation {
-        cause: id.nearest(),
+        cause: id,
         label: id.as_str(),
-        id,
-        confidence: blame.confidence,
-        at_fault: blame.at_fault.into_iter().chain(blame.also_at_fault).collect(),
         wait_state: state,
         wait_ns,
-        headline: blame.sentence,
         evidence,
-        cited: Vec::new(),
-        help: blame.help.unwrap_or_else(|| facts.advice(id)),
-        subject: blame.subject,
-        blocker: blame.blocker,
-        chain: blame.chain,
-        absent: absent_voters(read, &context.around.spans.timelines, &blame.awaited),
-        awaited: blame.awaited,
-        silent_voters: silent_voters(read, &context.around.spans.timelines),
+        help: if blame.help.is_empty() { facts.advice(id) } else { blame.help },
+        absent: absent_voters(read, timelines, &blame.awaited),
+        silent_voters: silent_voters(read, timelines),
+        ..blame
     }
 }
 
@@ -215,7 +207,7 @@ fn main_charge(read: &Attribution, context: &ReadBaseline) -> Option<Charge> {
 }
 
 /// Explains a state that is no wait for Raft, unless the Raft thread of its store was blocked then.
-fn local_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> Blame {
+fn local_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> Explanation {
     use WaitState::{Applying, Backoff, EngineRead, EngineSnapshot};
 
     let period = read.longest_interval(state).unwrap_or_default();
@@ -269,17 +261,20 @@ fn unfinished_cause(
     read: &Attribution,
     open_span: &str,
     state: Option<WaitState>,
-    wait: Blame,
+    wait: Explanation,
     context: &ReadBaseline,
-) -> Blame {
+) -> Explanation {
     let facts = &read.facts;
     match state {
         // Until the leader shows a sign of life, its link is no more likely at fault than itself.
         Some(WaitState::NoAnswer) if facts.asked_leader() && !has_live_leader(read, context) => {
             let follower = store_or(facts.store, "a follower");
-            Blame::new(Cause::StillWaits, format!("ReadIndex from {follower} has no response yet"))
-                .naming(facts.store)
-                .advising("check that the leader is up, and the network to it")
+            Explanation::new(
+                Cause::StillWaits,
+                format!("ReadIndex from {follower} has no response yet"),
+            )
+            .naming(facts.store)
+            .advising("check that the leader is up, and the network to it")
         }
         // The voter that handled its heartbeat last is not at fault for that.
         Some(WaitState::Quorum) if wait.cause.is_coarse() && facts.mode.is_none() => {
@@ -302,21 +297,21 @@ fn has_live_leader(read: &Attribution, context: &ReadBaseline) -> bool {
 }
 
 /// Names the last recorded stage of an unfinished read.
-fn still_waiting(facts: &Facts, open_span: &str) -> Blame {
+fn still_waiting(facts: &Facts, open_span: &str) -> Explanation {
     let (stage, store) = match &facts.last {
         Some((stage, store)) => (&**stage, store.or(facts.store)),
         None => (open_span, facts.store),
     };
-    Blame::new(Cause::StillWaits, format!("still waiting after `{stage}`{}", on_store(store)))
+    Explanation::new(Cause::StillWaits, format!("still waiting after `{stage}`{}", on_store(store)))
         .on(store)
         .about(Subject::Span(stage.into()))
 }
 
-fn unknown() -> Blame {
-    Blame::new(Cause::Unknown, "no recorded span accounts for the time")
+fn unknown() -> Explanation {
+    Explanation::new(Cause::Unknown, "no recorded span accounts for the time")
 }
 
-fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> Blame {
+fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> Explanation {
     let facts = &read.facts;
     if let (WaitState::Backoff, Some(blame)) = (state, refusal_cause(facts)) {
         return blame;
@@ -325,10 +320,11 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
     let on = on_store(facts.store);
     match state {
         WaitState::EngineSnapshot => {
-            Blame::new(Cause::EngineSnapshot, format!("slow engine snapshot{on}")).on(facts.store)
+            Explanation::new(Cause::EngineSnapshot, format!("slow engine snapshot{on}"))
+                .on(facts.store)
         }
         WaitState::EngineRead => engine_cause(read),
-        WaitState::PollBatch => Blame::new(
+        WaitState::PollBatch => Explanation::new(
             Cause::Unknown,
             format!("waited behind earlier messages of its poll batch{on}"),
         )
@@ -337,7 +333,7 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
         WaitState::ApplyLag | WaitState::HeadOfLine | WaitState::Answer
             if facts.apply_disk_ns.is_some_and(|disk| disk > read.in_state_ns(state) / 2) =>
         {
-            Blame::slow_fsync(facts.store)
+            Explanation::slow_fsync(facts.store)
         }
         // The entry was applied, and the result waited for the Raft thread.
         WaitState::ApplyLag
@@ -350,34 +346,36 @@ fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> 
             mailbox_cause(facts.hop_stays.last())
         }
         WaitState::ApplyLag | WaitState::Applying => {
-            Blame::apply_lag(read, &context.around.spans.timelines)
+            Explanation::apply_lag(read, &context.around.spans.timelines)
         }
         WaitState::Install => {
             let replica = store_or(facts.store, "the replica");
-            Blame::new(Cause::SnapshotInstall, format!("{replica} was installing a snapshot"))
+            Explanation::new(Cause::SnapshotInstall, format!("{replica} was installing a snapshot"))
                 .on(facts.store)
         }
         WaitState::HeadOfLine => {
-            Blame::new(Cause::HeadOfLine, format!("head-of-line blocking{on}")).on(facts.store)
+            Explanation::new(Cause::HeadOfLine, format!("head-of-line blocking{on}"))
+                .on(facts.store)
         }
         WaitState::LocalReader | WaitState::Wake => {
-            Blame::new(Cause::RuntimeStall, format!("caller thread{on} off-CPU"))
+            Explanation::new(Cause::RuntimeStall, format!("caller thread{on} off-CPU"))
                 .on(facts.store)
                 .about(Subject::Caller)
         }
         WaitState::Propose | WaitState::Answer => {
-            Blame::new(Cause::RuntimeStall, format!("Raft thread{on} off-CPU")).on(facts.store)
+            Explanation::new(Cause::RuntimeStall, format!("Raft thread{on} off-CPU"))
+                .on(facts.store)
         }
         // A failed ReadIndex attempt, and the pause before the next one.
         WaitState::NoAnswer | WaitState::Backoff => {
             match facts.reject.as_deref().and_then(|reason| known_error(Some(reason), "")) {
                 Some(error) => leader_error(read, error.cause, context)
                     .filter(|blame| blame.cause == Cause::StaleLeader)
-                    .unwrap_or_else(|| Blame::of_error(error, facts.store)),
+                    .unwrap_or_else(|| Explanation::of_error(error, facts.store)),
                 None if facts.reject.is_some() => {
                     let attempt = if facts.is_traced_write() { "proposal" } else { "ReadIndex" };
                     let retried = if facts.error.is_none() { " and was retried" } else { "" };
-                    Blame::new(Cause::QuorumSlow, format!("{attempt}{on} failed{retried}"))
+                    Explanation::new(Cause::QuorumSlow, format!("{attempt}{on} failed{retried}"))
                         .naming(facts.store)
                 }
                 None => unknown(),

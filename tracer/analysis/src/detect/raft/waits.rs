@@ -10,7 +10,6 @@
 
 use raftlens_model::WaitState;
 
-use super::blame::Blame;
 use super::charges::Charges;
 use super::verdict::{ReadBaseline, explain_traced};
 use super::{client_side, network, threads};
@@ -20,6 +19,7 @@ use crate::attribution::raft::route::Transit;
 use crate::attribution::timeline::Timelines;
 use crate::attribution::timeline::coverage::Observed;
 use crate::attribution::timeline::store::{ActivityKind, LONG_NS};
+use crate::requests::explanation::Explanation;
 use crate::results::cause::Cause;
 use crate::stats::periods::{Period, intersection, length, overlap};
 
@@ -87,12 +87,13 @@ impl SteadyCost {
         let charges = follow(request, context, Reference::Normal);
 
         // Without pipelining, a message waits for the round trip before it.
-        let is_link =
-            |blame: &Blame| matches!(blame.cause, Cause::QuorumNetwork | Cause::ReadIndexLate);
+        let is_link = |blame: &Explanation| {
+            matches!(blame.cause, Cause::QuorumNetwork | Cause::ReadIndexLate)
+        };
         let in_transit_ns =
             Some(charges.sum_ns(is_link)).filter(|ns| *ns > distance_ns).unwrap_or(0);
         let on_stores_ns = charges.sum_ns(|blame| {
-            blame.at_fault.is_some()
+            !blame.at_fault.is_empty()
                 && !is_link(blame)
                 && !blame.is_remainder
                 && !blame.is_scheduling()
@@ -172,7 +173,7 @@ impl<'a> RaftWait<'a> {
     fn charge(&self, charges: &mut Charges) {
         let (facts, ns) = (&self.request.facts, length(&self.period));
         match self.state {
-            WaitState::RaftLog => charges.add(Blame::slow_fsync(facts.store), self.state, ns),
+            WaitState::RaftLog => charges.add(Explanation::slow_fsync(facts.store), self.state, ns),
             WaitState::Quorum | WaitState::Agreement => self.charge_quorum(charges),
             WaitState::AskLeader | WaitState::LeaderAnswer => {
                 match self.request.hop(self.state, self.period.clone()) {

@@ -202,11 +202,11 @@ impl CauseTotals {
             // CPU scheduling cannot imitate the size of a message.
             _ if explanation.subject == Some(Subject::LargeMessages) => self.tail.decide(),
             Slowdown::Kept { threshold_ns } => {
-                self.tail.add(explanation.id, read.duration_ns, Some(threshold_ns));
+                self.tail.add(explanation.cause, read.duration_ns, Some(threshold_ns));
             }
             Slowdown::Automatic { threshold_ns, distance_ns } => {
                 let latency_ns = read.duration_ns.saturating_sub(distance_ns);
-                self.tail.add(explanation.id, latency_ns, Some(threshold_ns - distance_ns));
+                self.tail.add(explanation.cause, latency_ns, Some(threshold_ns - distance_ns));
                 let Some(state) = explanation.wait_state else { return };
                 let intervals = self.intervals.entry(state).or_default();
                 intervals.extend(

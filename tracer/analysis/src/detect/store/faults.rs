@@ -212,7 +212,8 @@ impl<'a> Faults<'a> {
 fn is_only_held(episode: &Episode) -> bool {
     let places = episode.totals.places();
     let Some(main) = places.first() else { return false };
-    main.explanation.id == Cause::Unknown && main.explanation.wait_state == Some(WaitState::Mailbox)
+    main.explanation.cause == Cause::Unknown
+        && main.explanation.wait_state == Some(WaitState::Mailbox)
 }
 
 /// Divides the episodes of one kind of fault into those of its large faults, and the tiny ones.

@@ -256,7 +256,7 @@ fn finding(
     let main = places.first()?;
     let callers = callers(&totals);
     let mut at_fault = totals.at_fault();
-    if [cause, main.explanation.id].contains(&Cause::Partition)
+    if [cause, main.explanation.cause].contains(&Cause::Partition)
         && at_fault.iter().any(|it| cut_links.contains(it))
     {
         at_fault.retain(|place| cut_links.contains(place));

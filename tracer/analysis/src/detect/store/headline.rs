@@ -27,16 +27,16 @@ pub(super) fn headline(cause: Cause, groups: &[&PlaceTotals], at_fault: &[Place]
     }
 
     // The sentence on a lost ReadIndex has no room for the links of a wider fault.
-    let is_partial = main.id == Cause::ReadIndexLate && cause != main.id;
+    let is_partial = main.cause == Cause::ReadIndexLate && cause != main.cause;
     let own_words = if is_partial { None } else { in_own_words(&verdicts, at_fault) };
 
-    let named = by_name(if is_partial { cause } else { main.id }, at_fault);
+    let named = by_name(if is_partial { cause } else { main.cause }, at_fault);
     let candidates = [own_words, with_subjects(&named, &verdicts), Some(named)];
     let fitting = candidates.into_iter().flatten().find(|text| text.chars().count() <= MAX_CHARS);
 
     fitting.unwrap_or_else(|| {
         let stores = BTreeSet::from_iter(at_fault.iter().flat_map(Place::ends));
-        format!("{} on {}", main.id.traced_name(), count(stores.len(), "store"))
+        format!("{} on {}", main.cause.traced_name(), count(stores.len(), "store"))
     })
 }
 
@@ -122,7 +122,7 @@ fn in_own_words(verdicts: &[&Explanation], at_fault: &[Place]) -> Option<String>
 /// Describes a fault whose words change with the number of its places.
 fn shared_fault(verdicts: &[&Explanation], at_fault: &[Place]) -> Option<String> {
     let main = verdicts[0];
-    if main.id == Cause::Partition {
+    if main.cause == Cause::Partition {
         let was_cut_off = main.chain.as_ref().map(|chain| chain.fault.store);
         let links = Some(LinkSet::new(at_fault)).filter(|links| !links.is_empty())?;
         return Some(links.describe_partition(was_cut_off));
@@ -138,7 +138,7 @@ fn shared_fault(verdicts: &[&Explanation], at_fault: &[Place]) -> Option<String>
     }
 
     let names = list_stores(&stores);
-    match main.id {
+    match main.cause {
         Cause::DiskSync => Some(format!("slow Raft log fsync on {names}")),
         Cause::MemberDown if verdicts.len() == stores.len() => {
             Some(format!("{names} each went down"))

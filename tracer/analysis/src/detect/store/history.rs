@@ -42,8 +42,9 @@ pub(super) fn add(
 /// Returns the period in which a place is known to have been at fault for a `wait`.
 fn period_of_fault(verdict: &Explanation, place: &Place, wait: &Period) -> Option<Period> {
     // An outage rejects most requests at once, so their waits would not show how long it lasted.
-    let is_down = verdict.id.fault_kind() == Cause::StoreUnreachable;
-    let Some(chain) = verdict.chain.as_ref().filter(|_| is_down || verdict.id == Cause::Partition)
+    let is_down = verdict.cause.fault_kind() == Cause::StoreUnreachable;
+    let Some(chain) =
+        verdict.chain.as_ref().filter(|_| is_down || verdict.cause == Cause::Partition)
     else {
         return Some(wait.clone());
     };

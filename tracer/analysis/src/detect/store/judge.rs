@@ -392,7 +392,7 @@ impl ReadJudge {
         }
 
         // A run of one cause counts only among all reads, which no export, dump or log has.
-        let cause = verdict.map(|explanation| explanation.id.counted_as());
+        let cause = verdict.map(|explanation| explanation.cause.counted_as());
         self.totals.add_outcomes(read, cause, excess_ns);
         if read.facts.logged.is_none() {
             let is_among_all = self.stored_tail(&pending).is_none()
@@ -509,7 +509,7 @@ impl ReadJudge {
             logged.unwrap_or_else(|| explain_traced(&context.complete(read.clone()), context));
 
         match pending.stored.as_deref() {
-            Some(stored) if !is_from_recorder(stored, selection) || own.id.is_coarse() => {
+            Some(stored) if !is_from_recorder(stored, selection) || own.cause.is_coarse() => {
                 own.replaced_by(stored.clone(), &read.facts)
             }
             _ => own,

@@ -65,7 +65,7 @@ pub struct JudgedRead {
 impl JudgedRead {
     /// Returns the advice, specific to the store for a read from a log.
     pub fn next_step(&self) -> &'static str {
-        self.read.facts.next_step(self.verdict.cause)
+        self.read.facts.next_step(self.verdict.cause.nearest())
     }
 }
 
@@ -232,7 +232,7 @@ impl ReadTotals {
         self.slow.add(read);
         self.waits.add(read, true);
 
-        let key = CauseKey { cause: explanation.id, is_logged: read.facts.logged.is_some() };
+        let key = CauseKey { cause: explanation.cause, is_logged: read.facts.logged.is_some() };
         let cause = self.causes.entry(key).or_default();
         let is_listed = self.keeps_requests || cause.traces.len() < MAX_TRACES;
         cause.add(read, explanation, excess_ns, is_listed);
@@ -242,7 +242,7 @@ impl ReadTotals {
         }
 
         let mut key = FaultKey {
-            cause: explanation.id,
+            cause: explanation.cause,
             main_place: explanation.at_fault.first().cloned(),
             mechanism: explanation.mechanism(),
         };

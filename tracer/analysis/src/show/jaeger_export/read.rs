@@ -39,7 +39,7 @@ pub(super) fn waits(request: &Request, span: &Span) -> Option<Attribution> {
     // A ReadIndex that timed out never reached its leader: the one that served the reads before it.
     let facts = &mut waits.facts;
     let is_timeout = request.explanation().is_some_and(|explanation| {
-        matches!(explanation.cause, Cause::ReadIndexLate | Cause::QuorumSlow)
+        matches!(explanation.cause.nearest(), Cause::ReadIndexLate | Cause::QuorumSlow)
     });
     if is_timeout && facts.error.is_some() && facts.leader.is_none() && facts.asked_leader() {
         facts.leader = request
@@ -211,7 +211,12 @@ fn draw_interval(
     request: &Request,
 ) -> Option<SpanId> {
     let stay = mailbox_wait_during(read, share);
-    let name = names::share_name(share, &read.facts, stay, explanation(request).map(|it| it.cause));
+    let name = names::share_name(
+        share,
+        &read.facts,
+        stay,
+        explanation(request).map(|it| it.cause.nearest()),
+    );
     let mut bar = BuilderBar::new(name, store(read, share, stay), within);
     bar.attributes.push(text("wait.state", share.state.as_str()));
     explain(&mut bar, read, share);

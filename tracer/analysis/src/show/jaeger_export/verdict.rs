@@ -36,7 +36,7 @@ pub(super) fn draw(
     let at_fault = || explanation.at_fault.iter().filter_map(Place::store_id);
     let store = at_fault().find(|store| Some(*store) == own).or(at_fault().min()).or(own);
 
-    let name = explanation.holdup().map_or(explanation.id.traced_name(), Holdup::name);
+    let name = explanation.holdup().map_or(explanation.cause.traced_name(), Holdup::name);
     let mut row = BuilderBar::new(format!("cause: {name}"), store, (0, 0));
 
     row.attributes.push(text(stored_verdicts::CAUSE, label));

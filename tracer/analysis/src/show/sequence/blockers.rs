@@ -36,7 +36,7 @@ pub(super) fn draw(
     // Recorded spans show the cause best. Each later step is a fallback for the one before.
     let recorded = explanation.chain.as_deref();
     let whole_chain = recorded.filter(|chain| chain::is_needed(stores, chain));
-    match (explanation.cause, place) {
+    match (explanation.cause.nearest(), place) {
         _ if whole_chain.is_some() => {
             whole_chain.into_iter().for_each(|it| chain::draw(stores, it))
         }
@@ -61,15 +61,16 @@ pub(super) fn draw(
         draw_activity(stores, activity, explanation.subject.as_ref());
     }
     if !is_marked(stores) {
-        faulty().for_each(|store| draw_thread(stores, explanation.cause, store));
+        faulty().for_each(|store| draw_thread(stores, explanation.cause.nearest(), store));
     }
     if let Some(recorded) = recorded
         && !is_marked(stores)
-        && !matches!(explanation.cause, Cause::ApplyLagLeader | Cause::ApplyLagReplica)
+        && !matches!(explanation.cause.nearest(), Cause::ApplyLagLeader | Cause::ApplyLagReplica)
     {
         chain::draw(stores, recorded);
     }
-    if let (Cause::QuorumVoter, Some(voter), false) = (explanation.cause, place, is_marked(stores))
+    if let (Cause::QuorumVoter, Some(voter), false) =
+        (explanation.cause.nearest(), place, is_marked(stores))
     {
         mark_voter(stores, voter);
     }
@@ -344,7 +345,7 @@ fn mark_wait(stores: &mut Stores<'_>, explanation: &Explanation) {
     let Some(bar) = longest.and_then(|(at, _)| stores.sequence.activations.get_mut(at)) else {
         return;
     };
-    let details = match (explanation.cause, facts.engine) {
+    let details = match (explanation.cause.nearest(), facts.engine) {
         (Cause::Engine | Cause::EngineBlocks | Cause::EngineTombstones, Some(used)) => {
             used.evidence()
         }

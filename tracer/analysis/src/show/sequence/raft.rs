@@ -108,7 +108,7 @@ fn add_titles(sequence: &mut Sequence, analysis: &Analysis, request: &Request, r
 /// Adds the lifelines, with the leader between its followers so that few arrows cross one.
 fn add_lifelines(stores: &mut Stores<'_>, mut others: Vec<i64>, request: &Request) {
     let (read, facts) = (stores.read, &stores.read.facts);
-    let cause = request.explanation().map(|explanation| explanation.cause);
+    let cause = request.explanation().map(|explanation| explanation.cause.nearest());
     let is_election =
         matches!(cause, Some(Cause::LeaderChange | Cause::NoLeader | Cause::NewLeader));
     let (before, after) =

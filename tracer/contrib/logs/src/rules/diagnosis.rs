@@ -265,25 +265,15 @@ impl DiagnosisExt for Diagnosis {
     }
 
     fn to_explanation(&self, facts: &Facts) -> Explanation {
-        Explanation {
-            cause: self.cause,
-            label: self.id.as_str(),
-            id: self.id,
-            confidence: self.confidence,
-            at_fault: self.places(),
-            wait_state: self.longest_wait.map(|(state, _)| state),
-            wait_ns: self.longest_wait.map_or(0, |(_, ns)| ns),
-            headline: self.summary.clone(),
-            evidence: self.lines(),
-            cited: self.evidence.clone(),
-            help: facts.advice(self.id),
-            subject: None,
-            blocker: None,
-            chain: None,
-            awaited: Vec::new(),
-            absent: Vec::new(),
-            silent_voters: Vec::new(),
-        }
+        let mut explanation = Explanation::new(self.id, &self.summary);
+        explanation.confidence = self.confidence;
+        explanation.at_fault = self.places();
+        explanation.wait_state = self.longest_wait.map(|(state, _)| state);
+        explanation.wait_ns = self.longest_wait.map_or(0, |(_, ns)| ns);
+        explanation.evidence = self.lines();
+        explanation.cited.clone_from(&self.evidence);
+        explanation.help = facts.advice(self.id);
+        explanation
     }
 }
 

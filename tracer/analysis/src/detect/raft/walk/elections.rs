@@ -6,8 +6,8 @@ use raftlens_model::internal::view::store_facts::{FactKind, FactReason};
 use super::Walk;
 use super::faults::WalkFault;
 use crate::attribution::timeline::states::{PeerRole, State};
-use crate::detect::raft::blame::Blame;
 use crate::requests::chain::ChainLink;
+use crate::requests::explanation::Explanation;
 use crate::results::cause::Cause;
 use crate::stats::periods::{Period, length, overlap};
 
@@ -112,7 +112,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Explains a request that spent most of its time in an election, if its waits show nothing more specific.
-    pub(super) fn of_time_without_leader(&self, symptom: &Blame) -> Option<WalkFault> {
+    pub(super) fn of_time_without_leader(&self, symptom: &Explanation) -> Option<WalkFault> {
         if !symptom.cause.is_coarse()
             && !matches!(symptom.cause, Cause::StillWaits | Cause::Deadline | Cause::Refused)
         {

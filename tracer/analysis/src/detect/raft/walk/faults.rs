@@ -12,10 +12,10 @@ use crate::attribution::raft::route::LinkId;
 use crate::attribution::timeline::link_table::LateMessage;
 use crate::attribution::timeline::states::State;
 use crate::attribution::timeline::store::{Activity, ActivityKind};
-use crate::detect::raft::blame::Blame;
 use crate::detect::raft::threads::activity_cause;
 use crate::detect::raft::waits::RaftWait;
 use crate::requests::chain::{Chain, ChainLink, LEADER_TRANSFER};
+use crate::requests::explanation::Explanation;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::links::LinkSet;
@@ -34,13 +34,13 @@ const GONE_HELP: &str = "check why that process ended or was cut off: its log, t
 
 /// A fault, and its consequences so far.
 pub(super) struct WalkFault {
-    pub(super) blame: Blame,
+    pub(super) blame: Explanation,
     pub(super) chain: Chain,
 }
 
 impl WalkFault {
     pub(super) fn new(
-        blame: Blame,
+        blame: Explanation,
         name: &'static str,
         text: String,
         store: i64,
@@ -51,14 +51,14 @@ impl WalkFault {
     }
 
     /// A fault that one span of a store measured.
-    pub(super) fn measured(blame: Blame, name: &'static str, state: &State) -> WalkFault {
+    pub(super) fn measured(blame: Explanation, name: &'static str, state: &State) -> WalkFault {
         let State { store, period, .. } = state;
         let text = format!("{name} of {} on store {store}", write_duration(length(period)));
         WalkFault::new(blame.on(*store), name, text, *store, period)
     }
 
     /// An activity in the timeline of a store that records all of its work.
-    pub(super) fn activity(blame: Blame, activity: &Activity) -> WalkFault {
+    pub(super) fn activity(blame: Explanation, activity: &Activity) -> WalkFault {
         let name = match activity.kind {
             ActivityKind::Persist => "fsync",
             ActivityKind::Apply => "apply",
@@ -84,13 +84,13 @@ impl WalkFault {
         let successor =
             election.leader.map_or("another".to_owned(), |store| format!("store {store}"));
         let blame = if has_vanished {
-            Blame::new(Cause::LeaderChange, format!("the leader, store {lost}, vanished"))
+            Explanation::new(Cause::LeaderChange, format!("the leader, store {lost}, vanished"))
                 .citing(format!("{successor} was first seen to lead {gap} later"))
                 .at_most(Confidence::Likely)
                 .advising(GONE_HELP)
         } else {
             let sentence = format!("leader election: {successor} took over from store {lost}");
-            Blame::new(Cause::LeaderChange, sentence).naming(election.leader)
+            Explanation::new(Cause::LeaderChange, sentence).naming(election.leader)
         };
 
         let text = match election.is_recorded {
@@ -102,7 +102,7 @@ impl WalkFault {
 
     pub(super) fn snapshot(snapshot: &State, store: i64) -> WalkFault {
         let sentence = format!("store {store} waited for a snapshot");
-        let blame = Blame::new(Cause::SnapshotInstall, sentence);
+        let blame = Explanation::new(Cause::SnapshotInstall, sentence);
         WalkFault::measured(blame, "snapshot wait", &State { store, ..snapshot.clone() })
     }
 
@@ -114,7 +114,7 @@ impl WalkFault {
             false => format!("leader transfer{from}{to}"),
         };
 
-        let blame = Blame::new(Cause::LeaderChange, &text).naming(election.leader).advising(
+        let blame = Explanation::new(Cause::LeaderChange, &text).naming(election.leader).advising(
             "retry on the new leader; if transfers are frequent, check what requests them",
         );
         WalkFault::new(blame, LEADER_TRANSFER, text, election.store, &election.period)
@@ -124,7 +124,7 @@ impl WalkFault {
     pub(super) fn unreachable(store: i64, silence: &State) -> WalkFault {
         let sentence =
             format!("store {store} stopped responding (down, or cut off and not recorded)");
-        let blame = Blame::new(Cause::StoreUnreachable, sentence)
+        let blame = Explanation::new(Cause::StoreUnreachable, sentence)
             .on(store)
             .at_most(Confidence::Likely)
             .advising(GONE_HELP);
@@ -148,7 +148,7 @@ impl WalkFault {
         let text =
             format!("{} without a heartbeat round trip {between}", write_duration(length(period)));
         WalkFault::new(
-            Blame::of_links("network loss or delay", links),
+            Explanation::of_links("network loss or delay", links),
             NO_ROUND_TRIP,
             text,
             store,
@@ -159,8 +159,8 @@ impl WalkFault {
     /// The same, for so long that a store lost its leader or its quorum.
     pub(super) fn into_partition(mut self) -> WalkFault {
         (self.blame.cause, self.chain.fault.cause) = (Cause::Partition, Cause::Partition);
-        self.blame.sentence =
-            LinkSet::new(&self.blame.places()).describe_partition(Some(self.chain.fault.store));
+        self.blame.headline =
+            LinkSet::new(&self.blame.at_fault).describe_partition(Some(self.chain.fault.store));
         self
     }
 
@@ -168,7 +168,7 @@ impl WalkFault {
         (from, to): LinkId,
         LateMessage { transit, overdue }: &LateMessage,
     ) -> WalkFault {
-        let blame = Blame::of_late_message("network delay", (from, to), overdue);
+        let blame = Explanation::of_late_message("network delay", (from, to), overdue);
         let text = format!(
             "{} in transit from store {from} to store {to}",
             write_duration(length(transit))
@@ -179,7 +179,7 @@ impl WalkFault {
     /// An append that had not reached a follower when a later message of its leader did.
     pub(super) fn late_append((leader, follower): LinkId, wait: &Period) -> WalkFault {
         let sentence = format!("append from store {leader} to store {follower} lost or late");
-        let blame = Blame::new(Cause::QuorumNetwork, sentence).on_link((leader, follower));
+        let blame = Explanation::new(Cause::QuorumNetwork, sentence).on_link((leader, follower));
         let text = format!("a committed entry missing in the log of store {follower}");
         WalkFault::new(blame, "replication lag", text, follower, wait)
     }
@@ -187,7 +187,7 @@ impl WalkFault {
     /// A slow heartbeat round between two stores, neither of which recorded a busy thread.
     pub(super) fn slow_round_trip(round: &State, voter: i64) -> WalkFault {
         let between = format!("between store {} and store {voter}", round.store);
-        let blame = Blame::of_round_trip("network delay", (round.store, voter));
+        let blame = Explanation::of_round_trip("network delay", (round.store, voter));
         let text = format!("heartbeat RTT of {} {between}", write_duration(length(&round.period)));
         WalkFault::new(blame, "heartbeat round", text, round.store, &round.period)
     }
@@ -215,8 +215,8 @@ impl WalkFault {
         })
     }
 
-    pub(super) fn into_blame(self, symptoms: Vec<Cause>) -> Blame {
-        Blame { chain: Some(Box::new(Chain { symptoms, ..self.chain })), ..self.blame }
+    pub(super) fn into_blame(self, symptoms: Vec<Cause>) -> Explanation {
+        Explanation { chain: Some(Box::new(Chain { symptoms, ..self.chain })), ..self.blame }
     }
 }
 

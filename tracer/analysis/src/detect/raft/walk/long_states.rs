@@ -13,8 +13,7 @@ use crate::attribution::timeline::engine_work::EngineCall;
 use crate::attribution::timeline::states::State;
 use crate::attribution::timeline::store::{Activity, ActivityKind};
 use crate::attribution::timeline::thread_states::ThreadState;
-use crate::detect::raft::blame::Blame;
-use crate::requests::explanation::Subject;
+use crate::requests::explanation::{Explanation, Subject};
 use crate::requests::holdup::Holdup;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
@@ -45,7 +44,7 @@ impl Walk<'_> {
     }
 
     /// Explains an activity of a store that records all of its work. `blame` is the claim of its name.
-    pub(super) fn of_activity(&self, blame: Blame, activity: &Activity) -> WalkFault {
+    pub(super) fn of_activity(&self, blame: Explanation, activity: &Activity) -> WalkFault {
         let Some(mut fault) = self.of_measured_gap(activity) else {
             return WalkFault::activity(blame, activity);
         };
@@ -133,7 +132,11 @@ impl Walk<'_> {
     fn describe_long_state(&self, state: &State, thread: Option<ThreadState>) -> WalkFault {
         let store = state.store;
         let held_up = |cause, holdup| {
-            WalkFault::measured(Blame::held_up(cause, holdup, &[store]), span_name(state), state)
+            WalkFault::measured(
+                Explanation::held_up(cause, holdup, &[store]),
+                span_name(state),
+                state,
+            )
         };
 
         // These reasons are the same in any state.
@@ -172,18 +175,20 @@ impl Walk<'_> {
             }
             // RocksDB has one timer for the `write` to its WAL and the fsync.
             (FactKind::Persist, Some(ThreadState::Wal)) => {
-                let mut fault = WalkFault::measured(Blame::slow_fsync(store), "fsync", state);
+                let mut fault = WalkFault::measured(Explanation::slow_fsync(store), "fsync", state);
                 fault.chain.fault.text.insert_str(0, "WAL write and ");
                 fault
             }
-            (FactKind::Persist, _) => WalkFault::measured(Blame::slow_fsync(store), "fsync", state),
+            (FactKind::Persist, _) => {
+                WalkFault::measured(Explanation::slow_fsync(store), "fsync", state)
+            }
             (_, Some(ThreadState::Asleep)) => {
                 held_up(Cause::RuntimeStall, Holdup::BlockedRaftThread)
             }
             _ => {
                 let sentence = format!("Raft thread on store {store} off-CPU");
                 WalkFault::measured(
-                    Blame::new(Cause::RuntimeStall, sentence),
+                    Explanation::new(Cause::RuntimeStall, sentence),
                     span_name(state),
                     state,
                 )
@@ -192,17 +197,18 @@ impl Walk<'_> {
     }
 
     fn describe_apply_backlog(&self, state: &State, thread: Option<ThreadState>) -> WalkFault {
-        let lag = Blame::apply_lag(self.request, self.timelines);
+        let lag = Explanation::apply_lag(self.request, self.timelines);
         let blame = match thread {
             Some(ThreadState::Running) => {
-                Blame::held_up(lag.cause, Holdup::BusyApplyThread, &[state.store])
+                Explanation::held_up(lag.cause, Holdup::BusyApplyThread, &[state.store])
             }
             Some(ThreadState::Asleep) => {
-                Blame::held_up(lag.cause, Holdup::BlockedApplyThread, &[state.store])
+                Explanation::held_up(lag.cause, Holdup::BlockedApplyThread, &[state.store])
             }
-            Some(ThreadState::Wal) => {
-                Blame::new(Cause::DiskSync, format!("slow WAL write on store {}", state.store))
-            }
+            Some(ThreadState::Wal) => Explanation::new(
+                Cause::DiskSync,
+                format!("slow WAL write on store {}", state.store),
+            ),
             _ => lag,
         };
         WalkFault::measured(blame, span_name(state), state)
@@ -213,9 +219,9 @@ impl WalkFault {
     /// A long state of a Raft thread, for most of which no reason is on record. It is named alone.
     fn unexplained(cause: Cause, state: &State) -> WalkFault {
         let mut blame =
-            Blame::new(cause, format!("long {} on store {}", span_name(state), state.store));
+            Explanation::new(cause, format!("long {} on store {}", span_name(state), state.store));
         if let (FactKind::Poll, Some(region)) = (state.kind, state.region) {
-            blame.sentence += &format!(", in region {region}");
+            blame.headline += &format!(", in region {region}");
             blame.subject = Some(Subject::Region(region));
         }
         WalkFault::measured(blame.at_most(Confidence::Possible), span_name(state), state)
@@ -226,14 +232,14 @@ impl WalkFault {
         let thread = format!("Raft thread on store {}", state.store);
         let blame = match (state.kind, state.region) {
             (FactKind::Poll, Some(region)) => {
-                Blame::new(Cause::PollerBusy, format!("{thread} busy with region {region}"))
+                Explanation::new(Cause::PollerBusy, format!("{thread} busy with region {region}"))
                     .about(Subject::Region(region))
             }
             (FactKind::Persist, _) => {
-                Blame::new(Cause::PollerBusy, format!("{thread} busy writing its log"))
+                Explanation::new(Cause::PollerBusy, format!("{thread} busy writing its log"))
                     .advising("write smaller values, or fewer at a time")
             }
-            _ => Blame::new(Cause::PollerBusy, format!("{thread} busy")),
+            _ => Explanation::new(Cause::PollerBusy, format!("{thread} busy")),
         };
         WalkFault::measured(blame, span_name(state), state)
     }
@@ -249,7 +255,7 @@ impl WalkFault {
             }
         };
         WalkFault::measured(
-            Blame::new(cause, format!("{what} on store {}", poll.store)),
+            Explanation::new(cause, format!("{what} on store {}", poll.store)),
             name,
             poll,
         )

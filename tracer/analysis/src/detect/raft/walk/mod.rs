@@ -27,7 +27,6 @@ use raftlens_model::WaitState;
 use raftlens_model::internal::view::store_facts::FactKind;
 
 use self::faults::WalkFault;
-use super::blame::Blame;
 use super::links::is_refuted;
 use super::quorum::ending_ack;
 use super::verdict::ReadBaseline;
@@ -36,6 +35,7 @@ use crate::attribution::raft::errors::known_error;
 use crate::attribution::timeline::Timelines;
 use crate::attribution::timeline::states::{PeerRole, State, States};
 use crate::attribution::timeline::store::{LONG_NS, MIN_SLOW_NS};
+use crate::requests::explanation::Explanation;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::place::Place;
@@ -57,9 +57,9 @@ struct Walk<'a> {
 pub(super) fn walk_back(
     request: &Attribution,
     context: &ReadBaseline,
-    symptom: &Blame,
+    symptom: &Explanation,
     state: Option<WaitState>,
-) -> Option<Blame> {
+) -> Option<Explanation> {
     let walk = Walk::new(request, context);
     let error = request.facts.first_error().and_then(|error| known_error(Some(error), ""));
     let error = if request.facts.has_stale_term() { None } else { error.map(|it| it.cause) };
@@ -97,8 +97,8 @@ pub(super) fn walk_back(
 
     // The request's own waits may show the mechanism of the same fault, such as packet loss.
     if fault.blame.cause == symptom.cause
-        && fault.blame.at_fault == symptom.at_fault
-        && symptom.help.is_some()
+        && fault.blame.main_place() == symptom.main_place()
+        && !symptom.help.is_empty()
         && fault.blame.holdup().is_none()
     {
         fault.blame = symptom.clone();
@@ -125,7 +125,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Follows the longest wait of the request in one state.
-    fn of_wait(&self, symptom: &Blame, state: WaitState) -> Option<WalkFault> {
+    fn of_wait(&self, symptom: &Explanation, state: WaitState) -> Option<WalkFault> {
         use WaitState::*;
 
         // The symptom may be the activity that held up the wait.
@@ -146,16 +146,18 @@ impl<'a> Walk<'a> {
             symptom.cause,
             Cause::DiskSync | Cause::PollerBusy | Cause::RuntimeStall | Cause::QuorumVoter
         );
-        if let (true, Some(Place::Store(busy))) = (is_on_thread, &symptom.at_fault)
+        if let (true, Some(Place::Store(busy))) = (is_on_thread, symptom.main_place())
             && let Some(mut fault) = self.blocked(*busy, &wait)
         {
             match (symptom.cause, fault.blame.cause) {
                 // A busy voter has a label of its own, at any size.
                 (Cause::QuorumVoter, Cause::PollerBusy) => {
-                    fault.blame = Blame { also_at_fault: Vec::new(), ..symptom.clone() };
+                    fault.blame = symptom.clone();
+                    fault.blame.at_fault.truncate(1);
                 }
                 (Cause::DiskSync, Cause::DiskSync) => {
-                    fault.blame.also_at_fault.clone_from(&symptom.also_at_fault);
+                    fault.blame.at_fault.truncate(1);
+                    fault.blame.at_fault.extend_from_slice(&symptom.at_fault[1..]);
                 }
                 _ => {}
             }
@@ -220,7 +222,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Explains a wait for the leader, or for its quorum.
-    fn of_round(&self, store: i64, wait: &Period, symptom: &Blame) -> Option<WalkFault> {
+    fn of_round(&self, store: i64, wait: &Period, symptom: &Explanation) -> Option<WalkFault> {
         let leader = self.leader(store, wait);
         let recorded = self.timelines.quorum_of(self.request).map(|quorum| quorum.completed_by);
         let voter =

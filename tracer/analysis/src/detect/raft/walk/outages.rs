@@ -12,10 +12,9 @@ use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::facts::Facts;
 use crate::attribution::timeline::states::{PeerRole, State};
 use crate::attribution::timeline::store::OUTAGE_NS;
-use crate::detect::raft::blame::Blame;
 use crate::detect::raft::verdict::ReadBaseline;
 use crate::requests::chain::ChainLink;
-use crate::requests::explanation::Subject;
+use crate::requests::explanation::{Explanation, Subject};
 use crate::requests::holdup::Holdup;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
@@ -41,11 +40,11 @@ impl Walk<'_> {
     /// Explains a stall by the work that blocked the thread. Without any, it is the fault itself.
     fn of_stall(&self, store: i64, period: &Period) -> Option<WalkFault> {
         let mut fault = self.blocked(store, period)?;
-        let Blame { cause, subject, .. } = &fault.blame;
+        let Explanation { cause, subject, .. } = &fault.blame;
         if cause.is_coarse() || *cause == Cause::RuntimeStall && subject.is_none() {
             let sentence =
                 format!("store {store} stalled (blocked worker, GC pause or CPU starvation)");
-            fault.blame = Blame::new(Cause::RuntimeStall, sentence);
+            fault.blame = Explanation::new(Cause::RuntimeStall, sentence);
             fault.chain.fault.cause = Cause::RuntimeStall;
         }
         Some(fault)
@@ -66,7 +65,7 @@ impl Walk<'_> {
         // Only a holdup of all stores has none at fault, and the leader is one of those.
         let mut at_fault = vec![Place::Store(chain.fault.store)];
         if holdup.is_some() {
-            at_fault = blame.at_fault.into_iter().chain(blame.also_at_fault).collect();
+            at_fault = blame.at_fault;
         }
         let mut stores = at_fault.iter().filter_map(Place::store_id);
         let was_leader = at_fault.is_empty()
@@ -78,9 +77,9 @@ impl Walk<'_> {
             holdup,
             evidence,
             fault: ChainLink { period, ..chain.fault },
-            headline: blame.sentence,
+            headline: blame.headline,
             confidence: blame.confidence,
-            help: blame.help,
+            help: Some(blame.help).filter(|help| !help.is_empty()),
         }
     }
 }

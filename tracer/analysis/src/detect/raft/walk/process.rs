@@ -11,7 +11,7 @@ use super::Walk;
 use super::faults::WalkFault;
 use crate::attribution::timeline::engine_work::EngineCall;
 use crate::attribution::timeline::states::State;
-use crate::detect::raft::blame::Blame;
+use crate::requests::explanation::Explanation;
 use crate::requests::holdup::Holdup;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
@@ -61,7 +61,11 @@ impl<'a> Walk<'a> {
     }
 
     /// Doubts a slow engine call if threads had no CPU during it. The engine's times are wall-clock times.
-    pub(super) fn doubt_engine(&self, symptom: &Blame, state: Option<WaitState>) -> Option<Blame> {
+    pub(super) fn doubt_engine(
+        &self,
+        symptom: &Explanation,
+        state: Option<WaitState>,
+    ) -> Option<Explanation> {
         let state =
             state.filter(|it| matches!(it, WaitState::EngineRead | WaitState::EngineSnapshot))?;
         let (facts, wait) = (&self.request.facts, self.request.longest_interval(state)?);
@@ -105,7 +109,7 @@ impl<'a> Walk<'a> {
     pub(super) fn pause(&self, pause: &State) -> WalkFault {
         let lasted = write_duration(length(&pause.period));
         if !pause.is_recorded {
-            let blame = Blame::held_up(Cause::RuntimeStall, Holdup::SharedStall, &[]);
+            let blame = Explanation::held_up(Cause::RuntimeStall, Holdup::SharedStall, &[]);
             let text = format!("stall of {lasted} on all stores");
             let blame = blame.at_most(Confidence::Likely);
             return WalkFault::new(blame, "stall", text, pause.store, &pause.period);
@@ -114,7 +118,7 @@ impl<'a> Walk<'a> {
         let stores = self.stores_sharing(pause);
         let holdup =
             if pause.has_waited_for_cpu() { Holdup::CpuStarvation } else { Holdup::ProcessPause };
-        let mut blame = Blame::held_up(Cause::RuntimeStall, holdup, &stores);
+        let mut blame = Explanation::held_up(Cause::RuntimeStall, holdup, &stores);
 
         // The thread that woke late was a sample of one, or its system does not say whether it had a CPU.
         if pause.has_waited_for_cpu() || pause.times.is_none_or(|it| it.run_queue_ns.is_none()) {
@@ -135,7 +139,7 @@ impl<'a> Walk<'a> {
                 EngineCall::BlockReads => (Cause::EngineBlocks, "block cache misses"),
                 EngineCall::Scan | EngineCall::Snapshot => (Cause::Engine, "large scan"),
             };
-            let blame = Blame::new(cause, format!("{what} on store {store}")).on(store);
+            let blame = Explanation::new(cause, format!("{what} on store {store}")).on(store);
             let text = format!("engine reads on store {store} blocked the runtime for {lasted}");
             return WalkFault::new(blame, "engine reads", text, store, &blocked.period);
         }
@@ -144,7 +148,7 @@ impl<'a> Walk<'a> {
         if stores.len() == self.timelines.stores().count() {
             stores.clear();
         }
-        let blame = Blame::held_up(Cause::RuntimeStall, Holdup::BlockedRuntime, &stores);
+        let blame = Explanation::held_up(Cause::RuntimeStall, Holdup::BlockedRuntime, &stores);
         let text = format!("{lasted} in which the runtime ran no task, while the process ran");
         WalkFault::new(blame, "blocked runtime", text, blocked.store, &blocked.period)
     }
@@ -167,7 +171,7 @@ impl<'a> Walk<'a> {
 }
 
 /// Weakens the verdict on a thread that may have had no CPU either, or may have waited for one that had none.
-pub(super) fn beside_starvation(blame: Blame) -> Blame {
+pub(super) fn beside_starvation(blame: Explanation) -> Explanation {
     let line = "another thread waited for a CPU meanwhile, so this may be a symptom of that";
     blame.at_most(Confidence::Possible).citing(line.to_owned())
 }

@@ -7,8 +7,7 @@ use super::faults::WalkFault;
 use crate::attribution::raft::errors::known_error;
 use crate::attribution::timeline::states::{State, StopError};
 use crate::attribution::timeline::store::LONG_NS;
-use crate::detect::raft::blame::Blame;
-use crate::requests::explanation::Subject;
+use crate::requests::explanation::{Explanation, Subject};
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::stats::periods::Period;
@@ -26,7 +25,8 @@ impl<'a> Walk<'a> {
             return fault;
         }
 
-        let blame = Blame::new(Cause::MemberDown, format!("store {store} was down")).on(store);
+        let blame =
+            Explanation::new(Cause::MemberDown, format!("store {store} was down")).on(store);
         if let Some((_, period)) = self.recorded_stop(store, at_ns) {
             let blame = blame.advising("check why the program shut that store down");
             return WalkFault::new(
@@ -88,7 +88,7 @@ impl WalkFault {
             None => sentence.clone(),
         };
 
-        let blame = Blame::new(cause, sentence)
+        let blame = Explanation::new(cause, sentence)
             .on(store)
             .about(Subject::Error(error.code.clone()))
             .advising(advice);

@@ -66,7 +66,7 @@ pub(super) fn callee<'a>(
     /// Logs round their times to milliseconds.
     const TOLERANCE_NS: u64 = 2_000_000;
 
-    let (entry, cause) = (waits.facts.logged.as_deref()?, request.explanation()?.cause);
+    let (entry, cause) = (waits.facts.logged.as_deref()?, request.explanation()?.cause.nearest());
     let wait =
         waits.longest_interval(WaitState::Agreement).unwrap_or(waits.start_ns..waits.end_ns());
     let shared_ns = |other: &Request| {
@@ -76,7 +76,7 @@ pub(super) fn callee<'a>(
             && inner.end_ns() <= waits.end_ns().saturating_add(TOLERANCE_NS);
         let is_alike = logged.store != entry.store
             && logged.is_write == entry.is_write
-            && other.explanation()?.cause == cause;
+            && other.explanation()?.cause.nearest() == cause;
         (is_inside && is_alike).then(|| overlap(&(inner.start_ns..inner.end_ns()), &wait))
     };
     let best = analysis

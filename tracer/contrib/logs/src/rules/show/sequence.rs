@@ -140,7 +140,7 @@ fn draw_cause(sequence: &mut Sequence, drawn: &Drawn<'_>, explanation: &Explanat
     let place = at_fault.first().copied();
 
     // The slow link is that of the request, unless both of its ends are other nodes.
-    let is_network = matches!(explanation.cause, Cause::QuorumNetwork | Cause::Network);
+    let is_network = matches!(explanation.cause.nearest(), Cause::QuorumNetwork | Cause::Network);
     if let Some(leader) = leader {
         let is_own_link = home != leader && at_fault.contains(&home);
         let voter =
@@ -158,14 +158,14 @@ fn draw_cause(sequence: &mut Sequence, drawn: &Drawn<'_>, explanation: &Explanat
 
     if sequence.finding_intervals().next().is_none() {
         let details = metrics_of(sequence, place, &explanation.cited);
-        mark(sequence, drawn, place, explanation.id, details);
+        mark(sequence, drawn, place, explanation.cause, details);
     }
 
     let wait = drawn
         .longest_wait
         .map_or(&sequence.time_ns, |at| &sequence.activations[at].time_ns)
         .clone();
-    mark_others(sequence, &explanation.at_fault, (explanation.id, wait), &explanation.cited);
+    mark_others(sequence, &explanation.at_fault, (explanation.cause, wait), &explanation.cited);
 }
 
 /// Returns whether a cited line is that of the request or of one of its steps, which are drawn already.
