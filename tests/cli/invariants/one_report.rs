@@ -8,6 +8,7 @@ use proptest::sample::select;
 use raftlens_test_support::Sweep;
 use raftlens_test_support::runner::config;
 use raftlens_test_support::workload::{MS, workloads};
+use raftlens_tracer::analysis::Cause;
 use raftlens_tracer::format::Format;
 use raftlens_tracer::internal::show::jaeger_export::jaeger_export;
 use raftlens_tracer::model::{Attribute, TraceId, TraceSet, Value as Attr};
@@ -107,6 +108,7 @@ fn check_reads(sandbox: &Sandbox, traces: &TraceSet) {
     for read in &reads {
         let cause = expected.get(&read.trace_id.to_string());
         let own = read.text("raftlens.label").or(read.text("cause"));
+        let own = own.and_then(Cause::parse).map(|it| it.counted_as().as_str());
         assert_eq!(own, cause.map(String::as_str), "{}", read.trace_id);
     }
     assert!(reads.len() as u64 >= report["budgets"][0]["slow"].as_u64().unwrap());

@@ -122,14 +122,14 @@ impl ReadMap<'_> {
         let harm = sentence(format!("{}this fault {harm}", self.during()));
 
         let subject = if own.count() == 1 { "It" } else { "They" };
-        match others.count() {
+        match self.normal.count() {
             // The time of a refusal says nothing.
             _ if self.explained_wait().is_none() => harm,
             0 => format!("{harm} {subject} took {} on average.", own.mean()),
             _ => format!(
-                "{harm} {subject} took {} on average, and the others {}.",
+                "{harm} {subject} took {} on average, and normal ones {}.",
                 own.mean(),
-                others.mean()
+                self.normal.mean()
             ),
         }
     }
@@ -182,7 +182,8 @@ impl ReadMap<'_> {
         legend.push(match self.view() {
             View::All if self.reference.count() == 1 => String::new(),
             View::All => format!("The p50 and p99 are of the {noun}s at that step."),
-            _ => format!("Each mean is over all {noun}s of its column, so a column adds up. A dash: none of them had that step."),
+            View::Finding => format!("Each mean is of the {noun}s at that step; normal ones are in no finding. A dash: none of them had that step."),
+            View::Difference => format!("Each mean is over all {noun}s of its column, so a column adds up. A dash: none of them had that step."),
         });
         legend
     }

@@ -123,7 +123,7 @@ impl ReadMap<'_> {
             let own =
                 format!("the {} of this finding: mean", counted(self.subject.count(), self.noun));
             [
-                column("in no finding: mean", ["mean in no finding: ", ""], false),
+                column("normal: mean", ["mean of the normal ones: ", ""], false),
                 column(&own, ["mean in this finding: ", ""], true),
             ]
         };
