@@ -18,6 +18,7 @@ use raftlens_tracer::internal::show::document::Align::{Left, Right};
 use raftlens_tracer::internal::show::document::figures::{self, duration};
 use raftlens_tracer::internal::show::document::{Document, Table};
 use raftlens_tracer::internal::show::text::findings;
+use raftlens_tracer::internal::show::text::read_modes;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_viz::internal::Previous;
 use raftlens_viz::internal::diff::{ChangeKind, DiffChange, Difference, diff};
@@ -248,6 +249,9 @@ fn as_text(args: &DiffArgs, difference: &Difference, compared: &Compared<'_>) ->
     }
     for help in first.iter().flat_map(|first| &first.help) {
         document.help(help);
+    }
+    for runs in &compared.populations {
+        read_modes::add_compared(&mut document, &runs.read_modes, runs.lease_misses.as_ref());
     }
     let search = &after.breakdown().requests.search;
     findings::remarks(&mut document, search, PARTS_MAX);

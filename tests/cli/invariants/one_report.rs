@@ -8,6 +8,7 @@ use proptest::sample::select;
 use raftlens_test_support::Sweep;
 use raftlens_test_support::runner::config;
 use raftlens_test_support::workload::{MS, workloads};
+use raftlens_tracer::analysis::Cause;
 use raftlens_tracer::format::Format;
 use raftlens_tracer::internal::show::jaeger_export::jaeger_export;
 use raftlens_tracer::model::{Attribute, TraceId, TraceSet, Value as Attr};
@@ -106,7 +107,9 @@ fn check_reads(sandbox: &Sandbox, traces: &TraceSet) {
     let (writes, reads): (Vec<_>, Vec<_>) = flagged.partition(|it| it.name.starts_with("write"));
     for read in &reads {
         let cause = expected.get(&read.trace_id.to_string());
-        assert_eq!(read.text("cause"), cause.map(String::as_str), "{}", read.trace_id);
+        let own = read.text("raftlens.label").or(read.text("cause"));
+        let own = own.and_then(Cause::parse).map(|it| it.counted_as().as_str());
+        assert_eq!(own, cause.map(String::as_str), "{}", read.trace_id);
     }
     assert!(reads.len() as u64 >= report["budgets"][0]["slow"].as_u64().unwrap());
     assert!(writes.len() as u64 >= report["budgets"][1]["slow"].as_u64().unwrap_or(0));

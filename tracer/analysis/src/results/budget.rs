@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::results::figures::apportion;
 use crate::results::finding::{Component, ComponentPart, Finding, Pattern};
 use crate::results::finding_json::{by_name, hexadecimal_id};
+use crate::results::read_modes::{LeaseMisses, ReadModeRow};
 
 /// Maximum number of rows of a budget. The components beyond it count as `other`.
 const MAX_ROWS: usize = 100;
@@ -74,6 +75,12 @@ pub struct Budget {
     pub operations: Vec<OperationLatency>,
     /// The longest request, where there are `operations`.
     pub longest: Option<LongestRequest>,
+    /// How the traced reads were served, the cheapest mode first. Empty for other populations.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub read_modes: Vec<ReadModeRow>,
+    /// Why most reads missed the lease, if they did.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lease_misses: Option<LeaseMisses>,
 }
 
 /// The requests of one operation: a route, a handler or a root span.
@@ -216,7 +223,7 @@ impl Budget {
             if finding.is_counted() {
                 continue;
             }
-            if self.population == Population::Requests && !finding.callers.is_empty() {
+            if self.population == Population::Requests && !finding.store().callers.is_empty() {
                 let is_raft_wait = |row: &&mut BudgetRow| {
                     row.component.operation.starts_with("raft.")
                         && row.excess_ns > self.excess_ns / 20
@@ -225,9 +232,10 @@ impl Budget {
                 continue;
             }
 
-            let is_limit = finding.pattern == Some(Pattern::ConcurrencyLimit);
+            let is_limit = finding.service().pattern == Some(Pattern::ConcurrencyLimit);
             let is_about = |row: &&mut BudgetRow| match row.wait_state {
                 Some(state) => finding
+                    .store()
                     .waits
                     .iter()
                     .any(|(waited, place)| *waited == state && *place == row.component.service),
@@ -261,6 +269,9 @@ impl Budget {
         let operations = self.operations.iter_mut().map(|row| &mut row.operation);
         for name in operations.chain(self.longest.as_mut().map(|longest| &mut longest.operation)) {
             *name = redaction.text(name).into_owned();
+        }
+        for row in &mut self.read_modes {
+            row.name = redaction.text(&row.name).into_owned();
         }
         for row in &mut self.rows {
             for text in [&mut row.name, &mut row.component.operation]

@@ -122,14 +122,14 @@ impl ReadMap<'_> {
         let harm = sentence(format!("{}this fault {harm}", self.during()));
 
         let subject = if own.count() == 1 { "It" } else { "They" };
-        match others.count() {
+        match self.normal.count() {
             // The time of a refusal says nothing.
             _ if self.explained_wait().is_none() => harm,
             0 => format!("{harm} {subject} took {} on average.", own.mean()),
             _ => format!(
-                "{harm} {subject} took {} on average, and the others {}.",
+                "{harm} {subject} took {} on average, and normal ones {}.",
                 own.mean(),
-                others.mean()
+                self.normal.mean()
             ),
         }
     }
@@ -146,14 +146,14 @@ impl ReadMap<'_> {
     /// has one kind of request, and of a large input only a sample.
     fn details(&self, finding: &Finding) -> Vec<String> {
         // Without a request, only the first line of the evidence says how large the fault was.
-        let extent = finding.evidence.first().filter(|_| finding.affected == 0).cloned();
+        let extent = finding.evidence.first().filter(|_| finding.impact.affected == 0).cloned();
         let chain = finding.chain_line().map(str::to_owned);
         let mut details =
             Vec::from_iter(extent.into_iter().chain(chain).chain(finding.remarks()).map(sentence));
 
-        let undrawn = finding.affected.saturating_sub(self.subject.count());
+        let undrawn = finding.impact.affected.saturating_sub(self.subject.count());
         if self.view() == View::Finding && undrawn > 0 {
-            let all = counted(finding.affected, "request");
+            let all = counted(finding.impact.affected, "request");
             details.push(format!(
                 "The finding has {all}, of which {} are drawn.",
                 units::count(self.subject.count())
@@ -176,13 +176,14 @@ impl ReadMap<'_> {
         if self.reference.failed() + self.subject.failed() > 0 {
             legend.push(format!("Failed {noun}s leave to the left."));
         }
-        if self.finding.is_some_and(|finding| finding.affected > 0) {
+        if self.finding.is_some_and(|finding| finding.impact.affected > 0) {
             legend.push("Orange marks the finding.".to_owned());
         }
         legend.push(match self.view() {
             View::All if self.reference.count() == 1 => String::new(),
             View::All => format!("The p50 and p99 are of the {noun}s at that step."),
-            _ => format!("Each mean is over all {noun}s of its column, so a column adds up. A dash: none of them had that step."),
+            View::Finding => format!("Each mean is of the {noun}s at that step; normal ones are in no finding. A dash: none of them had that step."),
+            View::Difference => format!("Each mean is over all {noun}s of its column, so a column adds up. A dash: none of them had that step."),
         });
         legend
     }

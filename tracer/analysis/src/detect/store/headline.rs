@@ -22,17 +22,21 @@ pub(super) fn headline(cause: Cause, groups: &[&PlaceTotals], at_fault: &[Place]
         return text;
     }
 
+    if let Some(text) = of_several_stores(cause, groups).filter(|_| at_fault.is_empty()) {
+        return text;
+    }
+
     // The sentence on a lost ReadIndex has no room for the links of a wider fault.
-    let is_partial = main.id == Cause::ReadIndexLate && cause != main.id;
+    let is_partial = main.cause == Cause::ReadIndexLate && cause != main.cause;
     let own_words = if is_partial { None } else { in_own_words(&verdicts, at_fault) };
 
-    let named = by_name(if is_partial { cause } else { main.id }, at_fault);
+    let named = by_name(if is_partial { cause } else { main.cause }, at_fault);
     let candidates = [own_words, with_subjects(&named, &verdicts), Some(named)];
     let fitting = candidates.into_iter().flatten().find(|text| text.chars().count() <= MAX_CHARS);
 
     fitting.unwrap_or_else(|| {
         let stores = BTreeSet::from_iter(at_fault.iter().flat_map(Place::ends));
-        format!("{} on {}", main.id.traced_name(), count(stores.len(), "store"))
+        format!("{} on {}", main.cause.traced_name(), count(stores.len(), "store"))
     })
 }
 
@@ -50,6 +54,32 @@ fn several_transfers(groups: &[&PlaceTotals]) -> Option<String> {
 
     let text = format!("leader transfers to {}", list_stores(&Vec::from_iter(targets.clone())));
     (targets.len() > 1 && text.chars().count() <= MAX_CHARS).then_some(text)
+}
+
+/// Describes errors that each name the store that returned them, if there are several such stores. Their
+/// sentence holds for all only if it differs in nothing else.
+fn of_several_stores(cause: Cause, groups: &[&PlaceTotals]) -> Option<String> {
+    if !matches!(cause, Cause::Refused | Cause::StaleLeader | Cause::NoLeader) {
+        return None;
+    }
+
+    let (mut stores, mut sentences) = (BTreeSet::new(), BTreeSet::new());
+    for verdict in groups.iter().map(|group| &group.explanation) {
+        let Some(Subject::Store(store)) = verdict.subject else { continue };
+        stores.insert(store);
+        sentences.insert(verdict.headline.split_once(&format!("store {store}")));
+    }
+    if stores.len() < 2 {
+        return None;
+    }
+
+    let names = list_stores(&Vec::from_iter(stores));
+    let shared = match Vec::from_iter(sentences)[..] {
+        [Some((before, after))] => Some(format!("{before}{names}{after}")),
+        _ => None,
+    };
+    let shared = shared.filter(|text| text.chars().count() <= MAX_CHARS);
+    Some(shared.unwrap_or_else(|| format!("{} on {names}", cause.traced_name())))
 }
 
 /// Returns the verdict with the most excess time, and the same for each place at fault that it lacks.
@@ -92,7 +122,7 @@ fn in_own_words(verdicts: &[&Explanation], at_fault: &[Place]) -> Option<String>
 /// Describes a fault whose words change with the number of its places.
 fn shared_fault(verdicts: &[&Explanation], at_fault: &[Place]) -> Option<String> {
     let main = verdicts[0];
-    if main.id == Cause::Partition {
+    if main.cause == Cause::Partition {
         let was_cut_off = main.chain.as_ref().map(|chain| chain.fault.store);
         let links = Some(LinkSet::new(at_fault)).filter(|links| !links.is_empty())?;
         return Some(links.describe_partition(was_cut_off));
@@ -108,7 +138,7 @@ fn shared_fault(verdicts: &[&Explanation], at_fault: &[Place]) -> Option<String>
     }
 
     let names = list_stores(&stores);
-    match main.id {
+    match main.cause {
         Cause::DiskSync => Some(format!("slow Raft log fsync on {names}")),
         Cause::MemberDown if verdicts.len() == stores.len() => {
             Some(format!("{names} each went down"))

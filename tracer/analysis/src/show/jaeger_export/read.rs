@@ -39,7 +39,7 @@ pub(super) fn waits(request: &Request, span: &Span) -> Option<Attribution> {
     // A ReadIndex that timed out never reached its leader: the one that served the reads before it.
     let facts = &mut waits.facts;
     let is_timeout = request.explanation().is_some_and(|explanation| {
-        matches!(explanation.cause, Cause::ReadIndexLate | Cause::QuorumSlow)
+        matches!(explanation.cause.nearest(), Cause::ReadIndexLate | Cause::QuorumSlow)
     });
     if is_timeout && facts.error.is_some() && facts.leader.is_none() && facts.asked_leader() {
         facts.leader = request
@@ -61,21 +61,23 @@ pub(super) fn explanation(request: &Request) -> Option<&Explanation> {
     if could_be_slow(request) { request.explanation() } else { None }
 }
 
-/// Builds the root span of a read, with its mode and verdict. `events` embeds the recorded spans.
+/// Builds the root span of a read, with its mode and verdict. `label` is the one that the report counts it
+/// under, and `events` embeds the recorded spans.
 pub(super) fn root(
     recorded: &Span,
     request: &Request,
+    label: Option<&'static str>,
     read: &Attribution,
     events: Vec<SpanEvent>,
 ) -> Span {
     let explanation = explanation(request);
-    let mut attributes = explanation.map(verdict::tags).unwrap_or_default();
+    let mut attributes = explanation.map(|it| verdict::tags(it, label)).unwrap_or_default();
 
     // A file with only slow reads has no baseline to derive this from.
     if could_be_slow(request) {
         attributes.push(Attribute {
             key: stored_verdicts::IS_SLOW.into(),
-            value: Value::Bool(request.reaches_threshold),
+            value: Value::Bool(request.is_slow()),
         });
     }
     attributes.extend(names::readable(&recorded.attributes));
@@ -209,7 +211,12 @@ fn draw_interval(
     request: &Request,
 ) -> Option<SpanId> {
     let stay = mailbox_wait_during(read, share);
-    let name = names::share_name(share, &read.facts, stay, explanation(request).map(|it| it.cause));
+    let name = names::share_name(
+        share,
+        &read.facts,
+        stay,
+        explanation(request).map(|it| it.cause.nearest()),
+    );
     let mut bar = BuilderBar::new(name, store(read, share, stay), within);
     bar.attributes.push(text("wait.state", share.state.as_str()));
     explain(&mut bar, read, share);
