@@ -205,7 +205,7 @@ soak: setup
 	export RAFTLENS_SOAK_SECONDS=600; $(BUILD) test $(RELEASE) -p raftlens-store --features sim --test stores killed_at_random -- --ignored --nocapture
 	$(BUILD) test $(RELEASE) -p raftlens-store --features sim --test sim seeds::fresh -- --ignored
 	export RAFTLENS_SOAK=1; $(TEST) --test cli -- --ignored every_output_shows_each_cause \
-		more_evidence_keeps_a_right_answer confidence_and_estimates_are_calibrated
+		more_evidence_keeps_a_right_answer confidence_is_calibrated
 
 ## Fuzz each reader and the layout for a minute. Needs cargo-fuzz.
 ## `cfg(fuzzing)` is off, because proc-macro2 drops line numbers under it.

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use raftlens_test_support::Sweep;
 use raftlens_tracer::analysis::{
-    Analysis, Cause, Confidence, Finding, GapKind, Options, Place, Population, Report,
+    Analysis, Cause, Confidence, Finding, GapKind, Options, Place, Report,
 };
 use raftlens_tracer::format::Format;
 use raftlens_tracer::internal::format;
@@ -117,7 +117,7 @@ pub(crate) fn seeds(default: &str) -> std::ops::RangeInclusive<u64> {
 
 #[test]
 #[ignore = "long: an accuracy rate needs all its seeds"]
-fn confidence_and_estimates_are_calibrated_long_test() {
+fn confidence_is_calibrated_long_test() {
     let mut rows: BTreeMap<String, (u32, u32)> = BTreeMap::new();
     for run in seeds(if is_soak() { "1..30" } else { "1..15" })
         .map(|seed| Run::new(seed, "random", "random"))
@@ -144,20 +144,10 @@ fn confidence_and_estimates_are_calibrated_long_test() {
         }
 
         count("named", sure.is_some_and(|finding| run.is_right(finding)), first);
-        if let Some(estimate) = first
-            .and_then(|finding| finding.impact.estimate)
-            .filter(|it| it.population == Population::Reads)
-        {
-            let ratio = estimate.p99_without_ns as f64
-                / run.truth["p99_without_fault_ns"].as_f64().unwrap();
-            count("estimate", (0.5..=2.0).contains(&ratio), first);
-        }
     }
 
     println!("{rows:?}");
-    for (row, percent) in
-        [("confirmed", 98), ("likely", 85), ("named", 80), ("estimate", 90), ("quiet", 95)]
-    {
+    for (row, percent) in [("confirmed", 98), ("likely", 85), ("named", 80), ("quiet", 95)] {
         let (good, all) = rows[row];
         assert!(good * 100 >= all * percent, "{row}: {good} of {all}");
     }

@@ -1,11 +1,17 @@
 //! The changes that `--what-if` replays, and what each does to a scenario.
 
+use std::ops::Range;
+
+use raftlens_core::sim::script::{Mistake, play};
 use raftlens_tracer::analysis::Cause;
 use raftlens_tracer::internal::analysis::figures::WhatIf;
 
 use super::fit::{LEVEL_TOLERANCE_NS, Level};
 use super::recording::{Asked, Delay, Id, Outage};
 use super::scenario::{Scenario, Target, is_setting};
+
+/// A delay that is high for less than 1/N of the time only has outliers. The value is a choice.
+const FAULT_DIVISOR: u64 = 100;
 
 /// A change to a recorded run.
 #[derive(Clone, Debug)]
@@ -104,8 +110,8 @@ impl Change {
             (None, Some(("voters" | "learners" | "spares" | "split", _))) => {
                 return Err(ChangeError::Topology);
             }
-            (None, Some(_)) => ChangeKind::Setting,
-            (None, None) => return Ok(None),
+            (None, Some(_)) if is_option_of_world(text) => ChangeKind::Setting,
+            (None, _) => return Ok(None),
         };
         Ok(Some(Change { text: text.to_owned(), kind }))
     }
@@ -120,6 +126,12 @@ impl Change {
         }
         Ok(changed)
     }
+}
+
+/// Whether `world` has an option of this name. Its value may be safe only beside the recorded settings.
+fn is_option_of_world(text: &str) -> bool {
+    let mistake = play(&format!("world {text}"), &[]).err().map(|error| *error.why);
+    !matches!(mistake, Some(Mistake::UnknownWord { what: "option", .. }))
 }
 
 impl Scenario {
@@ -167,12 +179,17 @@ impl Scenario {
             (Mechanism::of_delay(*delay) == mechanism && is_at(delay.stores()[0])).then_some(levels)
         }));
 
-        // If nothing ever changes, all of the time is the fault.
-        let varies = has_fault || delays.iter().any(|levels| has_excess(levels, lowest_ns(levels)));
+        // If no delay has a period above its usual time, all of that time is the fault.
+        let period_ns = self.period_ns.clone();
+        let varies = has_fault
+            || delays.iter().any(|levels| {
+                let slow_ns = time_above(levels, usual_ns(levels, &period_ns), &period_ns);
+                slow_ns * FAULT_DIVISOR >= period_ns.end - period_ns.start
+            });
         for levels in &mut delays {
-            let normal_ns = if varies { lowest_ns(levels) } else { 0 };
-            has_fault |= has_excess(levels, normal_ns);
-            for level in levels.iter_mut() {
+            let normal_ns = if varies { usual_ns(levels, &period_ns) } else { 0 };
+            has_fault |= time_above(levels, normal_ns, &period_ns) > 0;
+            for level in levels.iter_mut().filter(|level| level.duration_ns > normal_ns) {
                 level.duration_ns =
                     normal_ns.saturating_add(changed(level.duration_ns - normal_ns));
             }
@@ -182,10 +199,32 @@ impl Scenario {
     }
 }
 
-fn lowest_ns(levels: &[Level]) -> u64 {
-    levels.iter().map(|level| level.duration_ns).min().unwrap_or(0)
+/// Returns the duration of each level, and for how many nanoseconds of a period it holds.
+fn with_lengths(levels: &[Level], period_ns: &Range<u64>) -> Vec<(u64, u64)> {
+    let ends = levels.iter().skip(1).map(|next| next.from_ns).chain([u64::MAX]);
+    let length_ns = |level: &Level, end_ns: u64| {
+        end_ns.min(period_ns.end).saturating_sub(level.from_ns.max(period_ns.start))
+    };
+    levels.iter().zip(ends).map(|(level, end)| (level.duration_ns, length_ns(level, end))).collect()
 }
 
-fn has_excess(levels: &[Level], normal_ns: u64) -> bool {
-    levels.iter().any(|level| level.duration_ns > normal_ns + LEVEL_TOLERANCE_NS)
+/// Returns the median of a delay over the time of a period.
+fn usual_ns(levels: &[Level], period_ns: &Range<u64>) -> u64 {
+    let mut levels = with_lengths(levels, period_ns);
+    levels.sort_unstable();
+
+    let mut rest_ns = (period_ns.end - period_ns.start) / 2;
+    for (duration_ns, length_ns) in levels {
+        if length_ns >= rest_ns {
+            return duration_ns;
+        }
+        rest_ns -= length_ns;
+    }
+    0
+}
+
+/// Returns for how many nanoseconds of a period a delay exceeds its normal time.
+fn time_above(levels: &[Level], normal_ns: u64, period_ns: &Range<u64>) -> u64 {
+    let levels = with_lengths(levels, period_ns).into_iter();
+    levels.filter(|(ns, _)| *ns > normal_ns.saturating_add(LEVEL_TOLERANCE_NS)).map(|it| it.1).sum()
 }

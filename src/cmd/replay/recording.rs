@@ -56,7 +56,8 @@ pub(super) enum Outage {
 pub(super) struct Backlog {
     pub(super) store: Id,
     pub(super) period_ns: Range<u64>,
-    pub(super) longest_task_ns: u64,
+    /// Only the last span of a backlog has it.
+    pub(super) longest_task_ns: Option<u64>,
 }
 
 /// A leader of a region from some time on.
@@ -218,10 +219,7 @@ impl Recording {
             "raft.stop" => self.stops.entry(store).or_default().push(span.start_ns),
             "raft.persist" => self.long_fsyncs.entry(store).or_default().push(period_ns),
             "raft.apply" => {
-                // Only its last span has the longest task. A backlog that never ends is one task.
                 let longest_task_ns = number(span, "apply.longest_task_ns");
-                let longest_task_ns = longest_task_ns
-                    .unwrap_or(span.duration_ns().saturating_add(span.start_ns - period_ns.start));
                 self.backlogs.push(Backlog { store, period_ns, longest_task_ns });
             }
             "raft.election" if number(span, "raft.leader_id") == Some(store) => {

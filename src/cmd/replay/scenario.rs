@@ -310,11 +310,17 @@ fn loads(recording: &Recording) -> Vec<(Kind, Series)> {
 
 /// Turns each backlog into a pause of the apply thread, or into a period of slow tasks.
 fn add_backlogs(recording: &mut Recording) {
-    // Each span of a backlog reaches back to its start, so the last one has all of it.
+    // A backlog has several spans if it is long, and several states if its tasks just keep up.
     let mut backlogs = std::mem::take(&mut recording.backlogs);
-    backlogs.sort_by_key(|it| (it.store, std::cmp::Reverse(it.period_ns.end)));
-    backlogs.dedup_by(|earlier, last| {
-        earlier.store == last.store && is_most_of(&last.period_ns, &earlier.period_ns)
+    backlogs.sort_by_key(|it| (it.store, it.period_ns.start));
+    backlogs.dedup_by(|next, last| {
+        let continues = next.store == last.store
+            && next.period_ns.start <= last.period_ns.end.saturating_add(2 * SAME_STATE_NS);
+        if continues {
+            last.period_ns.end = last.period_ns.end.max(next.period_ns.end);
+            last.longest_task_ns = last.longest_task_ns.max(next.longest_task_ns);
+        }
+        continues
     });
 
     for Backlog { store, period_ns, longest_task_ns } in backlogs {
@@ -322,6 +328,7 @@ fn add_backlogs(recording: &mut Recording) {
         samples.retain(|sample| !is_most_of(&period_ns, &sample.period_ns()));
 
         let length_ns = period_ns.end.saturating_sub(period_ns.start);
+        let longest_task_ns = longest_task_ns.unwrap_or(length_ns);
         if longest_task_ns >= length_ns - length_ns / HANG_DIVISOR {
             recording.outages.entry(Outage::ApplyThread(store)).or_default().push(period_ns);
             continue;

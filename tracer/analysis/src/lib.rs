@@ -44,9 +44,9 @@ mod tuning;
 
 pub use analysis::{
     Analysis, Basis, Budget, BudgetRow, Cause, CauseRow, CauseTable, Change, Class, Component,
-    ComponentPart, Confidence, Counts, Details, Estimate, Explanation, Filter, Finding, Gap,
-    GapKind, Impact, Input, InputError, LeaseMisses, LongestRequest, Moment, Novelty,
-    OperationLatency, Options, Pattern, Place, Population, Predicate, ReadModeRow, ReasonKind,
-    Report, Request, RequestRate, Retain, Section, ServiceDetails, ShareOf, SpanMapping,
-    StepOperations, StoreDetails, Test, Unit, WaitState, analyze,
+    ComponentPart, Confidence, Counts, Details, Explanation, Filter, Finding, Gap, GapKind, Impact,
+    Input, InputError, LeaseMisses, LongestRequest, Moment, Novelty, OperationLatency, Options,
+    Pattern, Place, Population, Predicate, ReadModeRow, ReasonKind, Report, Request, RequestRate,
+    Retain, Section, ServiceDetails, ShareOf, SpanMapping, StepOperations, StoreDetails, Test,
+    Unit, WaitState, analyze,
 };

@@ -59,7 +59,6 @@ pub use crate::results::cause::Cause;
 pub use crate::results::cause_table::{CauseRow, CauseTable, Section};
 pub use crate::results::changes::{Change, Unit};
 pub use crate::results::confidence::Confidence;
-pub use crate::results::estimate::Estimate;
 pub use crate::results::finding::{
     Basis, Component, ComponentPart, Details, Finding, Impact, Novelty, Pattern, Predicate,
     ReasonKind, RequestRate, ServiceDetails, ShareOf, StoreDetails, Test,

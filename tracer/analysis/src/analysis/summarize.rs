@@ -123,7 +123,13 @@ fn requests(paths: &PathTotals, is_baseline: bool) -> RequestBreakdown {
         without_root: paths.without_root(),
         with_async_work,
         async_work_ns,
-        what_if: paths.outcomes().to_vec(),
+        what_if: Vec::from_iter(
+            paths
+                .outcomes()
+                .iter()
+                .filter(|it| it.with > 0 || it.what_if.cause().is_none())
+                .cloned(),
+        ),
         search,
     }
 }

@@ -100,12 +100,10 @@ impl Analysis {
         for what_if in &options.what_if {
             let is_operation =
                 totals.paths.operations().iter().any(|operation| what_if.is_of(&operation.name));
-            if let Some(cause) = what_if.cause().filter(|_| has_store && !is_operation) {
-                let mut causes = totals.reads.causes.keys().chain(totals.writes.causes.keys());
-                if !causes.any(|found| found.cause.counted_as() == cause) {
-                    lines.push(format!("--what-if {}: no request has that cause", what_if.name));
-                }
-            } else if !(is_operation || has_store && what_if.wait_state().is_some()) {
+
+            // Only a replay answers for a cause.
+            let is_known = what_if.cause().is_some() || has_store && what_if.wait_state().is_some();
+            if !is_operation && !is_known {
                 let what =
                     if has_store { "wait state or cause" } else { "operation on a critical path" };
                 lines.push(format!(

@@ -5,7 +5,7 @@
 //! that everything else is unchanged. For a read, the change applies to its time in one wait state,
 //! which is exclusive of all others. For an operation, it applies to the self time on the critical
 //! path, and the gain of each span is capped where a concurrent sibling would become critical
-//! instead. For a cause, it applies to the excess time of the requests that have it.
+//! instead. That cannot predict a queue, so a cause is left to a replay.
 
 use std::fmt;
 use std::str::FromStr;
@@ -36,7 +36,7 @@ enum WhatIfChange {
 /// The error for a string that is not a valid what-if change.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "`{0}` is not a change: write NAME=-2ms, NAME=+500us or NAME=-50%, or a cause such as disk_sync"
+    "`{0}` is not a change: write a setting such as lease=86ms, read=leader, a cause such as disk_sync, or NAME=-2ms, NAME=+500us or NAME=-50%"
 )]
 pub struct WhatIfError(String);
 
@@ -116,11 +116,6 @@ impl WhatIf {
             .copied()
             .find(|cause| cause.counted_as() == *cause && self.is_of(cause.as_str()))
             .filter(|_| self.wait_state().is_none())
-    }
-
-    /// Whether the change is `-100%`.
-    pub(crate) fn is_removal(&self) -> bool {
-        self.change == WhatIfChange::Percent(-100.0)
     }
 
     /// Returns the wait state that the change names, by its name in reports or in JSON.

@@ -60,7 +60,6 @@ pub(crate) fn build(totals: &Totals, logged: Option<&LoggedFindings>) -> Report 
 
     for finding in &mut findings {
         finding.impact.period_ns = period_ns(&finding.windows_ns);
-        finding.impact.estimate = finding.impact.estimate.filter(|_| !paths.is_export);
 
         // The catalog's advice for services would fit any program, and in logs each store has its own.
         if finding.help.is_empty() && finding.is_on_store() && !finding.basis.is_logged() {

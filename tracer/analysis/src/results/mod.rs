@@ -11,7 +11,6 @@ pub mod cause_table;
 pub mod changes;
 pub mod confidence;
 pub mod dates;
-pub(crate) mod estimate;
 pub mod evidence;
 pub mod figures;
 pub mod finding;

@@ -15,7 +15,6 @@ use crate::results::budget::Population;
 use crate::results::cause::Cause;
 use crate::results::cause_table::{CauseRow, LargestStep};
 use crate::results::confidence::Confidence;
-use crate::results::estimate::Estimate;
 use crate::results::figures::count;
 use crate::results::finding::{
     Component, Details, Finding, Impact, Novelty, ReasonKind, StoreDetails,
@@ -41,7 +40,7 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
     let traced = reads.causes.iter().chain(&writes.causes).filter(|(key, _)| !key.is_logged);
     let excess_ns: f64 = traced.map(|(_, totals)| totals.excess_ns as f64).sum();
     let grouped = faults([reads, writes]).faults;
-    let faults = Vec::from_iter(grouped.iter().map(|groups| FindingFault::new(groups, &grouped)));
+    let faults = Vec::from_iter(grouped.iter().map(|groups| FindingFault::new(groups)));
 
     // A failed request counts at least as much as the average request of any finding, however quickly
     // it failed.
@@ -145,7 +144,6 @@ fn doubt_symptoms(findings: &mut [Finding]) {
             finding.at_fault.iter().flat_map(Place::ends).any(|place| stores.contains(&place));
         if is_concurrent && is_nearby && finding.impact.excess_ns < first.impact.excess_ns / 10 {
             finding.confidence = Confidence::Possible;
-            finding.impact.estimate = None;
             finding.evidence.insert(
                 1 + usize::from(!finding.store().chain.is_empty()),
                 format!("it occurs only during {}, and may be a symptom of that", first.label),
@@ -182,8 +180,6 @@ struct FindingFault<'a> {
     cause: Cause,
     /// The reads and then the writes, if there are any.
     parts: Vec<Affected<'a>>,
-    /// Whether they have only that cause, and no other fault has it.
-    is_whole_cause: bool,
     /// The links that a partition cut. Others of the same stores may only have been slow meanwhile.
     cut_links: Vec<Place>,
 }
@@ -196,16 +192,13 @@ struct Affected<'a> {
 }
 
 impl<'a> FindingFault<'a> {
-    /// Adds up the groups of one of `all` faults.
-    fn new(groups: &[FaultGroup<'a>], all: &[Vec<FaultGroup<'a>>]) -> FindingFault<'a> {
+    /// Adds up the groups of one fault.
+    fn new(groups: &[FaultGroup<'a>]) -> FindingFault<'a> {
         let cause = groups[0].cause;
-        let with_cause = all.iter().flatten().filter(|group| group.cause == cause).count();
-        let is_whole_cause =
-            with_cause == groups.len() && groups.iter().all(|it| it.cause == cause);
         let partitions = groups.iter().filter(|group| group.cause == Cause::Partition);
         let cut_links = partitions.flat_map(|group| group.totals.at_fault()).collect();
 
-        let mut fault = FindingFault { cause, parts: Vec::new(), is_whole_cause, cut_links };
+        let mut fault = FindingFault { cause, parts: Vec::new(), cut_links };
 
         for (noun, are_writes) in [("read", false), ("write", true)] {
             let own: Vec<_> =
@@ -230,16 +223,12 @@ fn finding(
     failure_ns: u64,
     load: Option<&Load>,
 ) -> Option<Finding> {
-    let FindingFault { cause, mut parts, is_whole_cause, cut_links } = fault;
+    let FindingFault { cause, mut parts, cut_links } = fault;
     let key = CauseKey::traced(cause);
     let counted = parts.iter().map(|part| count(part.totals.count, part.noun));
     let counted = counted.collect::<Vec<_>>().join(" and ");
 
-    // The estimate is for reads, unless only writes would gain a tenth.
-    let estimates = parts.iter().filter_map(|part| estimate(key.cause.counted_as(), part.all));
-    let estimate = estimates.min_by_key(|found| found.p99_without_ns > found.p99_ns / 10 * 9);
-
-    // Like the estimate, the chain is that of the reads if they have one.
+    // The chain is that of the reads if they have one.
     let chain =
         parts.iter().find_map(|part| part.totals.chains.describe(part.noun, part.totals.count));
 
@@ -265,7 +254,6 @@ fn finding(
     let headline = headline::headline(cause, &places, &at_fault);
 
     let mut finding = Finding::from_cause(key.cause, headline, totals.confidence());
-    finding.impact.estimate = estimate.filter(|_| is_whole_cause);
     let mut details = StoreDetails { callers, ..StoreDetails::default() };
     if chain.is_some() {
         details.chain = chain_labels(key.cause, &parts);
@@ -367,20 +355,6 @@ fn callers(totals: &CauseTotals) -> Vec<String> {
     let mut callers: Vec<_> = totals.callers.iter().collect();
     callers.sort_by_key(|(_, requests)| Reverse(**requests));
     callers.into_iter().map(|(caller, _)| caller.to_string()).collect()
-}
-
-/// Estimates the p99 without a cause, unless the input favours slow requests.
-fn estimate(cause: Cause, totals: &ReadTotals) -> Option<Estimate> {
-    if totals.is_tail_sampled || totals.logged > 0 {
-        return None;
-    }
-
-    let p99_ns = totals.durations().quantile_ns(0.99)?;
-    Some(Estimate {
-        population: if totals.are_writes { Population::Writes } else { Population::Reads },
-        p99_ns,
-        p99_without_ns: totals.gains.without(cause)?.quantile_ns(0.99)?.min(p99_ns),
-    })
 }
 
 /// A cause is already present if it is a finding of the baseline too, and costs a request less than

@@ -22,7 +22,6 @@ use raftlens_model::internal::view::SpanSet;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::{ArcStr, SpanId};
 
-use super::gains::Sample;
 use super::norms::Norm;
 use crate::attribution::raft::attribution::{Attribution, Share};
 use crate::attribution::raft::facts::ReadKind;
@@ -95,7 +94,6 @@ impl Pending {
 #[derive(Default)]
 struct BlockResults {
     runs: Runs,
-    samples: Vec<Sample>,
 }
 
 /// The latencies of one kind of read.
@@ -300,7 +298,6 @@ impl ReadJudge {
             self.judge(pending, &mut context, &mut results);
         }
         self.totals.add_runs(results.runs);
-        self.totals.gains.add(&results.samples);
         self.thin_requests();
 
         self.totals.logs = mem::take(&mut context.around.logs);
@@ -393,16 +390,11 @@ impl ReadJudge {
 
         // A run of one cause counts only among all reads, which no export, dump or log has.
         let cause = verdict.map(|explanation| explanation.cause.counted_as());
-        self.totals.add_outcomes(read, cause, excess_ns);
+        self.totals.add_outcomes(read);
         if read.facts.logged.is_none() {
             let is_among_all = self.stored_tail(&pending).is_none()
                 && self.kept_tail_ns(read, selection).is_none();
             results.runs.add(read, cause.filter(|_| is_among_all));
-            results.samples.push(Sample {
-                period: read.start_ns..read.end_ns(),
-                cause,
-                typical_ns: norm.typical_ns,
-            });
         }
 
         if self.totals.keeps_requests {

@@ -7,7 +7,6 @@ pub mod contrast;
 mod episodes;
 mod faults;
 pub(crate) mod findings;
-mod gains;
 mod headline;
 mod history;
 pub mod judge;

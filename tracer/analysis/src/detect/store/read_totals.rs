@@ -12,7 +12,6 @@ use raftlens_model::sketch::Sketch;
 use raftlens_model::{TraceId, WaitState};
 
 use super::episodes::{Episodes, FaultKey};
-use super::gains::Gains;
 use super::judge::Pending;
 use super::norms::{Norms, Series};
 use super::placement::{self, Placement};
@@ -118,7 +117,6 @@ pub struct ReadTotals {
     /// The kinds whose limit is that of a baseline or of the time before the period, or that have no
     /// median outside faults.
     pub(super) other_limits: BTreeSet<ReadKind>,
-    pub(super) gains: Gains,
     pub(super) placement: Placement,
     /// What the input lacks of the stores.
     pub(crate) gaps: Vec<Gap>,
@@ -172,7 +170,11 @@ impl ReadTotals {
             group_by,
             keep: keep.max(1),
             states: vec![Sketch::default(); WaitState::ALL.len()],
-            outcomes: what_if.iter().map(WhatIfOutcome::new).collect(),
+            outcomes: what_if
+                .iter()
+                .filter(|it| it.cause().is_none())
+                .map(WhatIfOutcome::new)
+                .collect(),
             ..ReadTotals::default()
         }
     }
@@ -195,21 +197,10 @@ impl ReadTotals {
         }
     }
 
-    /// Adds a judged read to the what-if results. A change of its cause applies to its `excess_ns`.
-    pub(super) fn add_outcomes(
-        &mut self,
-        read: &Attribution,
-        cause: Option<Cause>,
-        excess_ns: u64,
-    ) {
+    /// Adds a read to the what-if results.
+    pub(super) fn add_outcomes(&mut self, read: &Attribution) {
         for outcome in &mut self.outcomes {
-            let ns = match outcome.what_if.wait_state() {
-                Some(state) => read.in_state_ns(state),
-                None if cause.is_some_and(|cause| outcome.what_if.is_of(cause.as_str())) => {
-                    excess_ns
-                }
-                None => 0,
-            };
+            let ns = outcome.what_if.wait_state().map_or(0, |state| read.in_state_ns(state));
             outcome.add(read.duration_ns, outcome.what_if.change_ns(ns), ns > 0);
         }
     }
@@ -328,15 +319,6 @@ impl ReadTotals {
             }
         }
         self.causes = causes;
-
-        // Removing a cause gives the estimate of its finding.
-        for outcome in self.outcomes.iter_mut().filter(|outcome| outcome.what_if.is_removal()) {
-            if let Some(latencies) =
-                outcome.what_if.cause().and_then(|cause| self.gains.without(cause))
-            {
-                outcome.after.clone_from(latencies);
-            }
-        }
 
         if self.group_by == GroupBy::Cause {
             for (key, totals) in &self.causes {

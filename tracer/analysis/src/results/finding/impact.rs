@@ -5,7 +5,6 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::results::cause_table::CauseRow;
-use crate::results::estimate::Estimate;
 use crate::stats::significance::Counts;
 
 /// The figures of a finding.
@@ -27,8 +26,6 @@ pub struct Impact {
     pub error_rates: Option<[f64; 2]>,
     /// The time from one episode to the next in nanoseconds, if they recur regularly.
     pub period_ns: Option<u64>,
-    /// What a fix would gain, if the input has enough unselected requests to tell.
-    pub estimate: Option<Estimate>,
     /// Whether the baseline has it too; `None` without a baseline, or if that is inconclusive.
     pub novelty: Option<Novelty>,
     /// Whether the baseline lacks it, but it is too rare or too small to be called new.

@@ -194,7 +194,5 @@ pub fn summary(finding: &Finding) -> Vec<String> {
             .unwrap_or_default();
         parts.push(format!("{}{period}", count(finding.windows_ns.len(), "episode")));
     }
-
-    parts.extend(finding.impact.estimate.map(|estimate| format!("without this, {estimate}")));
     parts
 }

@@ -177,8 +177,10 @@ fn percentiles(times: &Sketch) -> [String; 2] {
 pub(super) fn what_if(document: &mut Document, outcomes: &[WhatIfOutcome], noun: &str) {
     for outcome in outcomes {
         let requests = count(outcome.before.count(), noun);
-        document
-            .heading(format!("if {} ({} of {requests} affected):", outcome.what_if, outcome.with));
+        document.heading(format!(
+            "if {} ({} of {requests} affected), by arithmetic on the recorded times:",
+            outcome.what_if, outcome.with
+        ));
         for (name, quantile) in [("p50", 0.5), ("p90", 0.9), ("p99", 0.99)] {
             let [before, after] =
                 [&outcome.before, &outcome.after].map(|times| times.quantile_ns(quantile));

@@ -117,7 +117,7 @@ fn when(finding: &Finding) -> Option<String> {
     Some(time + &every)
 }
 
-/// Returns the confidence, the counts, the episodes and the gain of a fix, for `--verbose`.
+/// Returns the confidence, the counts and the episodes, for `--verbose`.
 fn details(finding: &Finding) -> Vec<String> {
     let is_new = finding.impact.novelty == Some(Novelty::New);
     let is_compared = finding.basis != Basis::OneTrace && !finding.is_on_store();
@@ -125,7 +125,6 @@ fn details(finding: &Finding) -> Vec<String> {
     let mut parts = vec![format!("{}{}", finding.confidence, if is_new { ", new" } else { "" })];
     parts.extend(finding.describe_counts().filter(|_| is_compared));
     parts.extend(when(finding).map(|_| count(finding.windows_ns.len(), "episode")));
-    parts.extend(finding.impact.estimate.map(|estimate| format!("without this, {estimate}")));
     parts
 }
 

@@ -171,9 +171,7 @@ impl Text<'_> {
         }
         details::renamed(document, &requests.renamed);
 
-        let mut outcomes = requests.what_if.clone();
-        outcomes.retain(|outcome| outcome.with > 0 || outcome.what_if.cause().is_none());
-        details::what_if(document, &outcomes, "request");
+        details::what_if(document, &requests.what_if, "request");
 
         document.blank();
         if budget.requests == 0 && options.period().is_some() {
