@@ -64,4 +64,5 @@ mod suggestions;
 mod tempo;
 mod upstream_names;
 mod views;
+mod what_if;
 mod written_charts;

@@ -104,6 +104,13 @@ fn the_tutorial_shows_what_its_commands_give_long_test() {
     assert_eq!(first_finding(directory.path(), "disk"), "disk_sync 1");
 }
 
+#[cfg(unix)]
+#[test]
+#[ignore = "long: seconds of CPU time without optimization"]
+fn the_guide_to_what_if_shows_what_its_commands_give_long_test() {
+    assert!(run_page("docs/what-if.md").path().join("replay/script.svg").exists());
+}
+
 #[test]
 fn the_program_of_the_tutorial_is_the_example_that_is_run() {
     let page = include_str!("../../docs/tutorial.md").split_once("```rust\n").unwrap().1;

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
+use std::ops::Range;
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::{Analysis, Finding, Population, Request};
@@ -15,9 +16,13 @@ use raftlens_viz::sequence::Sequence;
 use raftlens_viz::{CallFlow, CallFlowOptions};
 
 use super::faults::Fault;
+use crate::cmd::replay::{Change, Expected, NoReplay, Replay, predict, scenario_of};
 
 /// The cause that the analysis must find for the incident's fault.
 pub(super) const CAUSE: Cause = Cause::DiskSync;
+
+/// The values of `--what-if` that the page shows.
+const CHANGES: [&str; 2] = ["disk_sync=-50%", "disk_sync"];
 
 /// What the analysis found of the incident.
 pub(super) struct Incident<'a> {
@@ -25,8 +30,8 @@ pub(super) struct Incident<'a> {
     /// A read of that finding, and its sequence diagram.
     pub(super) read: &'a Request,
     pub(super) diagram: Sequence,
-    /// The end of the fault, in nanoseconds since the Unix epoch.
-    end_ns: u64,
+    /// The period of the fault, in nanoseconds since the Unix epoch.
+    active_ns: Range<u64>,
 }
 
 impl<'a> Incident<'a> {
@@ -53,17 +58,34 @@ impl<'a> Incident<'a> {
             let diagram = Sequence::from_spans(analysis, &assembly, read.trace_id, &work);
             let Some(diagram) = diagram else { continue };
             if names_all_stages(&diagram) && has_heartbeat(&diagram) {
-                return Some(Incident { finding, read, diagram, end_ns: fault.active_ns.end });
+                return Some(Incident {
+                    finding,
+                    read,
+                    diagram,
+                    active_ns: fault.active_ns.clone(),
+                });
             }
         }
         None
+    }
+
+    /// Replays the requests of the incident, with half of its fault and without it.
+    pub(super) fn what_if(&self, traces: &TraceSet) -> Result<Result<Replay, NoReplay>> {
+        let scenario = match scenario_of(traces, self.active_ns.clone()) {
+            Ok(scenario) => scenario,
+            Err(reason) => return Ok(Err(reason)),
+        };
+
+        let changes = CHANGES.iter().filter_map(|text| Change::parse(text).ok()?);
+        let expected = Expected { cause: Some(CAUSE), threshold_ns: None };
+        predict(&scenario, expected, &Vec::from_iter(changes), false)
     }
 
     /// Returns the map of the quorum reads up to the incident's end: its own, beside the healthy ones.
     pub(super) fn map(&self, analysis: &Analysis, traces: &TraceSet) -> Result<CallFlow> {
         let is_compared = |span: &&Span| {
             &*span.name == StageRole::Request.name()
-                && span.start_ns < self.end_ns
+                && span.start_ns < self.active_ns.end
                 && matches!(span.text("read.mode"), Some("read_quorum" | "read_index_batched"))
                 && span.attribute("read.index_only").is_none()
                 && !matches!(span.status, Status::Error(_))

@@ -13,10 +13,15 @@ use super::faults::{self, Fault, Found};
 use super::incident::Incident;
 use super::jaeger_rows;
 use super::results::TRACES;
+use crate::cmd::replay::{NoReplay, Replay};
 use crate::output::input_names::to_paste;
 
 /// The page, with a comment for each part that depends on the run.
 const PAGE: &str = include_str!("index.html");
+
+/// The CSS class of each column of its tables.
+const FAULT_CLASSES: [&str; 4] = ["", "number", "number", ""];
+const REPLAY_CLASSES: [&str; 5] = ["", "number", "number", "number", "number"];
 const SLOW_READ: &str = r#"<a href="slow_read.svg"><img src="slow_read.svg" alt="One slow read, message by message"></a>"#;
 
 /// What the page shows of a run.
@@ -26,6 +31,8 @@ pub(super) struct Index<'a> {
     pub(super) faults: &'a [Fault],
     /// `None` if the analysis missed it.
     pub(super) incident: Option<&'a Incident<'a>>,
+    /// The replay of that incident.
+    pub(super) what_if: Option<Result<Replay, NoReplay>>,
     /// The SVG of the incident's map, or else of all reads.
     pub(super) map: &'a str,
     pub(super) has_diagram: bool,
@@ -57,6 +64,7 @@ impl Index<'_> {
             ),
             ("slow read", if self.has_diagram { SLOW_READ.to_owned() } else { String::new() }),
             ("explain command", command(&format!("explain {traces}{id} -o read.svg"))),
+            ("what if", self.what_if()),
             ("faults", self.faults()),
         ];
 
@@ -95,13 +103,40 @@ impl Index<'_> {
         html.finish()
     }
 
+    /// Returns the table of the incident's replay, or why it predicts nothing.
+    fn what_if(&self) -> String {
+        let mut html = Markup::new();
+        match &self.what_if {
+            Some(Ok(replay)) => {
+                let text = "What if the disk had been faster? The option --what-if replays the reads during \
+                            the first fault in the simulator, which runs the same code.";
+                html.element("p", &[], text);
+                html.open("table", &[("id", "what-if")]);
+                add_row(&mut html, "th", Replay::COLUMNS.map(str::to_owned), REPLAY_CLASSES);
+                for row in replay.rows() {
+                    add_row(&mut html, "td", row, REPLAY_CLASSES);
+                }
+                html.close("table");
+            }
+            Some(Err(reason)) => {
+                html.element(
+                    "p",
+                    &[],
+                    &format!("--what-if predicts nothing for this run: {reason}."),
+                );
+            }
+            None => {}
+        }
+        html.finish()
+    }
+
     /// Returns the table of all faults, and a line on what was found besides.
     fn faults(&self) -> String {
         let mut html = Markup::new();
         html.open("table", &[]);
-        add_row(&mut html, "th", faults::TITLES.map(str::to_owned));
+        add_row(&mut html, "th", faults::TITLES.map(str::to_owned), FAULT_CLASSES);
         for fault in self.faults {
-            add_row(&mut html, "td", Found::cells(&fault.find(self.analysis)));
+            add_row(&mut html, "td", Found::cells(&fault.find(self.analysis)), FAULT_CLASSES);
         }
         html.close("table");
 
@@ -125,9 +160,9 @@ fn describe(read: &Request) -> String {
 }
 
 /// Adds a row whose two middle cells are figures.
-fn add_row(html: &mut Markup, cell: &str, texts: [String; 4]) {
+fn add_row<const N: usize>(html: &mut Markup, cell: &str, texts: [String; N], classes: [&str; N]) {
     html.open("tr", &[]);
-    for (text, class) in texts.iter().zip(["", "number", "number", ""]) {
+    for (text, class) in texts.iter().zip(classes) {
         html.element(cell, &[("class", class)], text);
     }
     html.close("tr");

@@ -61,7 +61,9 @@ pub(crate) fn write(
         None => Sequence::new(&analysis, None),
     };
     let has_diagram = diagram.is_some();
-    let index = Index { analysis: &analysis, view, faults, incident, map: &map, has_diagram, out };
+    let what_if = incident.map(|incident| incident.what_if(traces)).transpose()?;
+    let index =
+        Index { analysis: &analysis, view, faults, incident, what_if, map: &map, has_diagram, out };
     output::file::write(&out.join(INDEX), index.html())?;
     if let Some(diagram) = diagram {
         let path = out.join(SLOW_READ);

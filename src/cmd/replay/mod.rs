@@ -22,12 +22,13 @@ use std::ops::{ControlFlow, Range};
 use anyhow::Result;
 use raftlens_tracer::analysis::Retain;
 use raftlens_tracer::internal::analysis::inputs::PassEnd;
+use raftlens_tracer::model::TraceSet;
 
 use crate::input::input_options::InputOptions;
 use crate::input::{self, backend, large_input};
 pub(crate) use change::Change;
 pub(crate) use outcome::Outcome;
-pub(crate) use predict::{Prediction, Replay, predict};
+pub(crate) use predict::{Expected, Prediction, Replay, predict};
 use recording::Recording;
 pub(crate) use scenario::Scenario;
 
@@ -86,7 +87,12 @@ pub(crate) fn read_scenario(
         }
     }
 
+    Ok(scenario_of(&input::read_all(inputs, options)?, period_ns))
+}
+
+/// The same for spans in memory.
+pub(crate) fn scenario_of(traces: &TraceSet, period_ns: Range<u64>) -> Result<Scenario, NoReplay> {
     let mut recording = Recording::new(period_ns);
-    recording.add(&input::read_all(inputs, options)?);
-    Ok(Scenario::of(recording))
+    recording.add(traces);
+    Scenario::of(recording)
 }

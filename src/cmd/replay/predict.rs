@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context as _, Result};
 use raftlens_core::sim::script::{PlayError, play};
-use raftlens_tracer::analysis::{Analysis, Cause, Options, analyze};
+use raftlens_tracer::analysis::{Cause, Options, analyze};
 use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::internal::show::document::figures::share;
+use raftlens_tracer::internal::show::document::figures::{duration, share};
 use tempfile::NamedTempFile;
 
 use super::change::{Change, ChangeError, Mechanism};
@@ -37,13 +37,47 @@ pub(crate) struct Replay {
     pub(crate) predictions: Vec<Prediction>,
 }
 
-/// Replays the scenario of `analysis` with each change. With `keeps_spans`, those runs have their spans too.
+/// What the unchanged replay must find again.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Expected {
+    pub(crate) cause: Option<Cause>,
+    /// The latency from which the analysis of the recording has called a read slow, if the user gave one.
+    pub(crate) threshold_ns: Option<u64>,
+}
+
+impl Replay {
+    /// The headings of its table.
+    pub(crate) const COLUMNS: [&str; 5] = ["run", "lease reads", "mean", "p99", "failed"];
+
+    /// Iterates over the changes that have a prediction.
+    pub(crate) fn changed(&self) -> impl Iterator<Item = (&str, &Outcome)> {
+        let predictions = self.predictions.iter();
+        predictions.filter_map(|it| Some((it.change.text.as_str(), &it.run.as_ref().ok()?.outcome)))
+    }
+
+    /// Returns the rows of its table: the recording, the unchanged replay and each change.
+    pub(crate) fn rows(&self) -> Vec<[String; 5]> {
+        let row = |(name, outcome): (&str, &Outcome)| {
+            [
+                name.to_owned(),
+                share(outcome.by_lease, outcome.times.count()),
+                duration(outcome.mean_ns()),
+                duration(outcome.p99_ns()),
+                outcome.failed.to_string(),
+            ]
+        };
+        let known = [("recording", &self.recorded), ("replay", &self.unchanged.outcome)];
+        known.into_iter().chain(self.changed()).map(row).collect()
+    }
+}
+
+/// Replays a scenario with each change. With `keeps_spans`, those runs have their spans too.
 ///
 /// # Errors
 /// Fails if a setting is unknown or unsafe, or a temporary file cannot be written.
 pub(crate) fn predict(
     scenario: &Scenario,
-    analysis: &Analysis,
+    expected: Expected,
     changes: &[Change],
     keeps_spans: bool,
 ) -> Result<Result<Replay, NoReplay>> {
@@ -69,7 +103,7 @@ pub(crate) fn predict(
         let start = |script: String| scope.spawn(move || run(&script, keeps_spans, progress));
         let threads = Vec::from_iter(scripts.into_iter().map(|script| script.map(start)));
 
-        let unchanged = faithful_run(&script, scenario, analysis, progress);
+        let unchanged = faithful_run(&script, scenario, expected, progress);
         let join = |thread: std::thread::ScopedJoinHandle<'_, _>| {
             thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
         };
@@ -102,7 +136,7 @@ fn check_world(script: &str) -> Result<(), PlayError> {
 fn faithful_run(
     script: &str,
     scenario: &Scenario,
-    analysis: &Analysis,
+    expected: Expected,
     progress: &Progress,
 ) -> Result<Result<Run, NoReplay>> {
     let unchanged = match run(script, true, progress) {
@@ -113,12 +147,11 @@ fn faithful_run(
     };
 
     let mut differences = scenario.recorded.differences(&unchanged.outcome);
-    let first = analysis.report().first_finding().and_then(|finding| finding.cause);
     if let Some((cause, file)) =
-        first.zip(unchanged.spans.as_ref()).filter(|_| differences.is_empty())
+        expected.cause.zip(unchanged.spans.as_ref()).filter(|_| differences.is_empty())
     {
         let mut options = Options::default();
-        options.threshold_ns = analysis.options().threshold_ns;
+        options.threshold_ns = expected.threshold_ns;
         let replayed = analyze([file.path()], &options)?;
 
         let mut causes = replayed.report().findings.iter().filter_map(|finding| finding.cause);

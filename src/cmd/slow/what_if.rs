@@ -5,13 +5,14 @@ use std::path::Path;
 use anyhow::{Result, bail};
 use raftlens_tracer::analysis::{Analysis, Options, Population, Retain};
 use raftlens_tracer::internal::analysis::figures::WhatIf;
-use raftlens_tracer::internal::show::document::figures::{duration, share};
 use raftlens_tracer::internal::show::document::{Align, Document, Table};
 use raftlens_viz::{CallFlow, CallFlowOptions, Heat};
 use serde_json::{Value, json};
 
 use super::json::with_times;
-use crate::cmd::replay::{Change, NoReplay, Outcome, Prediction, Replay, predict, read_scenario};
+use crate::cmd::replay::{
+    Change, Expected, NoReplay, Outcome, Prediction, Replay, predict, read_scenario,
+};
 use crate::input::{self, input_options::InputOptions};
 use crate::output::picture::PictureArgs;
 
@@ -78,8 +79,10 @@ impl Answer {
         let period_ns = reads.and_then(|it| it.period_ns.clone()).filter(|_| is_selected);
         let period_ns = period_ns.map_or(0..u64::MAX, |it| it.start..it.end.saturating_add(1));
 
+        let cause = analysis.report().first_finding().and_then(|finding| finding.cause);
+        let expected = Expected { cause, threshold_ns: analysis.options().threshold_ns };
         let replay = match reads.map(|_| read_scenario(inputs, period_ns, options)).transpose()? {
-            Some(Ok(scenario)) => predict(&scenario, analysis, &changes, draws)?,
+            Some(Ok(scenario)) => predict(&scenario, expected, &changes, draws)?,
             Some(Err(reason)) => Err(reason),
             None => Err(NoReplay::NoReads),
         };
@@ -108,18 +111,10 @@ impl Answer {
 
     pub(super) fn render(&self, document: &mut Document) {
         if let Ok(replay) = &self.replay {
-            let columns = ["lease reads", "mean", "p99", "failed"].map(|it| (it, Align::Right));
-            let mut table = Table::new([("run", Align::Left)].into_iter().chain(columns));
-
-            let known = [("recording", &replay.recorded), ("replay", &replay.unchanged.outcome)];
-            for (name, outcome) in known.into_iter().chain(changed(replay)) {
-                table.row([
-                    name.to_owned(),
-                    share(outcome.by_lease, outcome.times.count()),
-                    duration(outcome.mean_ns()),
-                    duration(outcome.p99_ns()),
-                    outcome.failed.to_string(),
-                ]);
+            let aligns = std::iter::once(Align::Left).chain(std::iter::repeat(Align::Right));
+            let mut table = Table::new(Replay::COLUMNS.into_iter().zip(aligns));
+            for row in replay.rows() {
+                table.row(row);
             }
             document
                 .blank()
@@ -147,7 +142,7 @@ impl Answer {
         });
 
         let Some((replay, list)) = replay.zip(report["what_if"].as_array_mut()) else { return };
-        list.extend(changed(replay).map(|(what, after)| {
+        list.extend(replay.changed().map(|(what, after)| {
             let before = &replay.unchanged.outcome;
             json!({
                 "what": what,
@@ -179,15 +174,8 @@ impl Answer {
         let later = Analysis::from_traces(after.clone(), &analysis);
 
         let mut chart = CallFlowOptions::default();
-        chart.spans.title = format!("The replay, before and after {}", change.text);
-        let mut graph = CallFlow::of_two_runs([&before, &after], &later, None, &chart)?.graph;
-        graph.title = chart.spans.title;
+        chart.title = Some(format!("The replay, before and after {}", change.text));
+        let graph = CallFlow::of_two_runs([&before, &after], &later, None, &chart)?.graph;
         PictureArgs::to(&path.to_string_lossy()).write(&graph, Heat::None, None)
     }
-}
-
-/// Iterates over the changes that have a prediction.
-fn changed(replay: &Replay) -> impl Iterator<Item = (&str, &Outcome)> {
-    let predictions = replay.predictions.iter();
-    predictions.filter_map(|it| Some((it.change.text.as_str(), &it.run.as_ref().ok()?.outcome)))
 }
