@@ -117,6 +117,19 @@ fn a_sample_and_a_recording_without_usable_settings_predict_nothing() {
     }
 }
 
+#[test]
+fn a_store_that_never_came_back_can_be_kept_up() {
+    let script = |fault| {
+        format!(
+            "world\nelect n1\nwrite n1 k v\nr: repeat 10ms for 600ms read n2 k replica\nrun 300ms\n{fault}"
+        )
+    };
+    let answer = report(recorded(&script("crash n2")).path(), "--what-if member_down");
+
+    let [before, after] = ["before", "after"].map(|run| &answer["what_if"][0][run]["failed"]);
+    assert!(before.as_u64() >= Some(29) && after == 0, "{}", answer["replay"]);
+}
+
 /// Returns a script, a change, and the script with that change.
 fn generated(seed: u64) -> [String; 3] {
     let mut rng = SmallRng::seed_from_u64(seed);

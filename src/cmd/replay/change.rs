@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use raftlens_core::sim::script::{Mistake, play};
+use raftlens_core::sim::script::{MAX_TIME, Mistake, play};
 use raftlens_tracer::analysis::Cause;
 use raftlens_tracer::internal::analysis::figures::WhatIf;
 
@@ -152,8 +152,10 @@ impl Scenario {
     /// Changes the length of each outage behind a cause, and of each delay beyond its normal time.
     fn change_faults(&mut self, cause: Cause, amount: &WhatIf) -> Result<(), ChangeError> {
         let mechanism = Mechanism::of(cause).ok_or(ChangeError::NoFault)?;
-        let changed =
-            |ns: u64| u64::try_from(i128::from(ns) + amount.change_ns(ns)).unwrap_or(u64::MAX);
+        let changed = |ns: u64| {
+            let changed_ns = i128::from(ns).saturating_add(amount.change_ns(ns));
+            changed_ns.clamp(0, MAX_TIME.as_nanos() as i128) as u64
+        };
 
         let leaders = Vec::from_iter(self.leaders.values().copied());
         let is_at = |store: Id| match cause {
@@ -169,8 +171,10 @@ impl Scenario {
                 continue;
             }
             for period in periods.iter_mut().filter(|it| it.start < self.period_ns.end) {
+                // A store that never came back was down for the rest of the recording.
+                let end_ns = if period.end == u64::MAX { self.period_ns.end } else { period.end };
                 period.end =
-                    period.start.saturating_add(changed(period.end.saturating_sub(period.start)));
+                    period.start.saturating_add(changed(end_ns.saturating_sub(period.start)));
                 has_fault = true;
             }
         }

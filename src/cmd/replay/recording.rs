@@ -75,6 +75,8 @@ pub(super) struct Recording {
     pub(super) starts: BTreeMap<Id, Vec<u64>>,
     /// The times at which each store was seen to be down.
     pub(super) stops: BTreeMap<Id, Vec<u64>>,
+    /// A store that crashed may have lost its start.
+    pub(super) stores: BTreeSet<Id>,
     pub(super) voters: BTreeSet<Id>,
     pub(super) requests: Vec<Request>,
     pub(super) outcome: Outcome,
@@ -109,6 +111,7 @@ impl Recording {
                 matches!(&*span.name, "raft.read_pool" | "raft.safe_ts");
 
             let Some(store) = number(span, "raft.store_id") else { continue };
+            self.stores.insert(store);
             match &*span.name {
                 READ => self.add_read(span, store),
                 "async_write" => self.add_request(span, store, Asked::Write),
@@ -121,6 +124,7 @@ impl Recording {
             let voters = span.text("quorum.voters").into_iter().flat_map(|ids| ids.split(','));
             self.voters.extend(voters.filter_map(|id| id.parse::<Id>().ok()));
         }
+        self.stores.extend(&self.voters);
     }
 
     fn add_read(&mut self, span: &Span, store: Id) {

@@ -77,7 +77,7 @@ impl Scenario {
 
         let is_voter = |id: &Id| recording.voters.is_empty() || recording.voters.contains(id);
         let (mut stores, learners): (Vec<Id>, Vec<Id>) =
-            recording.starts.keys().copied().partition(is_voter);
+            recording.stores.iter().copied().partition(is_voter);
         let voters = stores.len();
         stores.extend(learners);
 
@@ -217,14 +217,12 @@ fn check(recording: &Recording) -> Result<(), NoReplay> {
         return Err(NoReplay::PoolOrStaleReads);
     }
 
-    let is_known = |store: &Id| recording.starts.contains_key(store);
-    let serving = recording.requests.iter().map(|request| &request.store);
-    if recording.settings.is_none() || !serving.chain(&recording.voters).all(is_known) {
+    if recording.settings.is_none() {
         return Err(NoReplay::NoSettings);
     }
 
     let has_messages = recording.delays.keys().any(|it| matches!(it, Delay::Message { .. }));
-    if !has_messages && recording.starts.len() > 1 {
+    if !has_messages && recording.stores.len() > 1 {
         return Err(NoReplay::NoMessages);
     }
     Ok(())

@@ -225,9 +225,9 @@ pub(crate) fn run(args: &SlowArgs, input_options: &InputOptions) -> Result<ExitC
     let answer =
         Answer::of(&args.what_if, &analysis, &args.inputs, input_options, picture.is_some())?;
     print(args, &analysis, answer.as_ref())?;
-    match answer.zip(picture) {
-        Some((answer, path)) => answer.draw(path, input_options)?,
-        None => draw(args, &mut analysis)?,
+    let is_drawn = answer.zip(picture).map(|(answer, path)| answer.draw(path, input_options));
+    if is_drawn.transpose()? != Some(true) {
+        draw(args, &mut analysis)?;
     }
     Ok(code)
 }

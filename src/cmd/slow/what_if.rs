@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use raftlens_tracer::analysis::{Analysis, Options, Population, Retain};
 use raftlens_tracer::internal::analysis::figures::WhatIf;
 use raftlens_tracer::internal::show::document::{Align, Document, Table};
@@ -154,17 +154,15 @@ impl Answer {
         }));
     }
 
-    /// Draws the map of the unchanged replay beside that of the first change.
-    pub(super) fn draw(&self, path: &Path, options: &InputOptions) -> Result<()> {
+    /// Draws the map of the unchanged replay beside that of the first change. Returns whether there is such a change.
+    pub(super) fn draw(&self, path: &Path, options: &InputOptions) -> Result<bool> {
         let runs = self.replay.as_ref().ok().and_then(|replay| {
             let mut predictions = replay.predictions.iter();
             let (change, after) =
                 predictions.find_map(|it| Some((&it.change, it.run.as_ref().ok()?)))?;
             Some((change, [replay.unchanged.spans.as_ref()?, after.spans.as_ref()?]))
         });
-        let Some((change, files)) = runs else {
-            bail!("{}: not written, since there is no prediction to draw", path.display());
-        };
+        let Some((change, files)) = runs else { return Ok(false) };
 
         let [before, after] =
             files.map(|file| input::read(&file.path().to_string_lossy(), options));
@@ -176,6 +174,7 @@ impl Answer {
         let mut chart = CallFlowOptions::default();
         chart.title = Some(format!("The replay, before and after {}", change.text));
         let graph = CallFlow::of_two_runs([&before, &after], &later, None, &chart)?.graph;
-        PictureArgs::to(&path.to_string_lossy()).write(&graph, Heat::None, None)
+        PictureArgs::to(&path.to_string_lossy()).write(&graph, Heat::None, None)?;
+        Ok(true)
     }
 }

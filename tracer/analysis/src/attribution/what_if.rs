@@ -45,7 +45,7 @@ impl FromStr for WhatIf {
 
     fn from_str(text: &str) -> Result<Self, WhatIfError> {
         let error = || WhatIfError(text.to_owned());
-        if Cause::parse(text).is_some_and(|cause| cause.counted_as() == cause) {
+        if Cause::parse(text).is_some() {
             return Ok(WhatIf { name: text.to_owned(), change: WhatIfChange::Percent(-100.0) });
         }
 
@@ -114,7 +114,7 @@ impl WhatIf {
         Cause::ALL
             .iter()
             .copied()
-            .find(|cause| cause.counted_as() == *cause && self.is_of(cause.as_str()))
+            .find(|cause| self.is_of(cause.as_str()))
             .filter(|_| self.wait_state().is_none())
     }
 
