@@ -131,6 +131,10 @@ fn a_simulated_run_arrives_in_the_view_of_the_export_and_ends_now_long_test() {
         let mut links = traces.spans.iter().chain(&recorded.spans).flat_map(|span| &span.links);
         assert!(links.all(|link| !recorded_ids.contains(&link.trace_id)), "{selection}");
 
+        let (_, example) = notes.split_once("the first finding is trace ").unwrap();
+        let is_example = |id: &TraceId| example.starts_with(&id.to_string());
+        assert!(trace_ids(&traces).iter().any(is_example), "{notes}");
+
         assert!(!notes.contains("loading all"), "{notes}");
         let count = format!("sent {} traces to", trace_ids(&traces).len());
         assert!(notes.replace(',', "").contains(&count), "{notes}");

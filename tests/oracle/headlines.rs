@@ -73,3 +73,18 @@ fn a_partition_stands_before_the_stale_leader_that_it_caused() {
     assert_eq!(Vec::from_iter(found.iter().map(|it| it.label)), ["partition", "stale_leader"]);
     assert!(found[1].impact.affected > found[0].impact.affected);
 }
+
+#[test]
+fn a_wait_for_a_thread_without_any_record_has_no_cause() {
+    let script = "world\nelect n1\nwrite n1 k v\nload: repeat 10ms for 600ms read n1 k quorum\n\
+                  run 400ms\npause raft n1\nrun 60ms\nresume raft n1";
+    assert!(!Run::new(script).findings.is_empty());
+
+    let run = Run::with_spans(script, |traces| {
+        traces.spans.retain(|span| !span.name.starts_with("raft.") && span.name != "step");
+        for span in &mut traces.spans {
+            span.attributes.retain(|attribute| !attribute.key.starts_with("wait."));
+        }
+    });
+    assert!(run.findings.iter().all(|it| it.label != "poller_busy"), "{}", run.headlines());
+}

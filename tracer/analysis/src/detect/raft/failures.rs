@@ -66,10 +66,11 @@ pub(super) fn failure_cause(
         // Many errors have this cause, and each keeps its own sentence.
         Cause::Refused => Explanation {
             subject: facts.error_type.clone().map(Subject::Error),
-            help: error_type
-                .is_some_and(is_region_mismatch)
-                .then_some(REGION_MISMATCH_HELP)
-                .unwrap_or_default(),
+            help: if error_type.is_some_and(is_region_mismatch) {
+                REGION_MISMATCH_HELP
+            } else {
+                ""
+            },
             ..Explanation::of_error(error, facts.store)
         },
         _ => Explanation::of_error(error, facts.store),
