@@ -242,6 +242,9 @@ fn as_text(args: &DiffArgs, difference: &Difference, compared: &Compared<'_>) ->
             document.paragraph("There is no new cause of slow or failed requests.");
         }
     }
+    for runs in &compared.populations {
+        read_modes::add_compared(&mut document, &runs.read_modes, runs.lease_misses.as_ref());
+    }
     document.blank().table(two_runs::table(&compared.populations, is_verbose)).blank();
 
     if let Some(id) = first.and_then(|first| first.examples.first()) {
@@ -249,9 +252,6 @@ fn as_text(args: &DiffArgs, difference: &Difference, compared: &Compared<'_>) ->
     }
     for help in first.iter().flat_map(|first| &first.help) {
         document.help(help);
-    }
-    for runs in &compared.populations {
-        read_modes::add_compared(&mut document, &runs.read_modes, runs.lease_misses.as_ref());
     }
     let search = &after.breakdown().requests.search;
     findings::remarks(&mut document, search, PARTS_MAX);
