@@ -15,6 +15,7 @@ pub(crate) mod mdbook;
 pub(crate) mod record;
 #[cfg(feature = "sim")]
 pub(crate) mod replay;
+#[cfg(feature = "sim")]
 pub(crate) mod sim;
 pub(crate) mod slow;
 #[cfg(feature = "net")]

@@ -1,6 +1,7 @@
 //! `raftlens convert`: converts traces for a file or a running Jaeger, optionally filtering them.
 
 mod converted;
+#[cfg(feature = "sim")]
 mod script;
 mod shift;
 mod streamed;
@@ -97,6 +98,11 @@ pub(crate) struct ConvertArgs {
 impl ConvertArgs {
     fn inputs(&self) -> &[String] {
         &self.inputs
+    }
+
+    fn is_for_script(&self) -> bool {
+        let extension = std::path::Path::new(&self.output).extension();
+        self.format.is_none() && extension.is_some_and(|it| it == "sim")
     }
 
     /// Returns the name of the destination for messages, without credentials.
@@ -204,8 +210,11 @@ fn read(args: &ConvertArgs, options: &InputOptions) -> Result<(TraceSet, ReadSum
 
 pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     args.redaction.select();
-    if script::is_wanted(args) {
+    if args.is_for_script() {
+        #[cfg(feature = "sim")]
         return script::write(args);
+        #[cfg(not(feature = "sim"))]
+        return Err(crate::args::without::missing("sim"));
     }
 
     let (target, options) = (Target::from_args(args)?, args.parse.options()?);

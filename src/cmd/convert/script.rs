@@ -11,10 +11,6 @@ use crate::cmd::replay::read_scenario;
 use crate::output::input_names::{source_names, to_paste};
 use crate::output::{file, note};
 
-pub(super) fn is_wanted(args: &ConvertArgs) -> bool {
-    args.format.is_none() && Path::new(&args.output).extension().is_some_and(|it| it == "sim")
-}
-
 pub(super) fn write(args: &ConvertArgs) -> Result<ExitCode> {
     let selects = args.slow.is_some() || !args.trace_id.is_empty() || !args.service.is_empty();
     if selects || args.json || args.partial || args.full_record {

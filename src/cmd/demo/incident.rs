@@ -16,13 +16,9 @@ use raftlens_viz::sequence::Sequence;
 use raftlens_viz::{CallFlow, CallFlowOptions};
 
 use super::faults::Fault;
-use crate::cmd::replay::{Change, Expected, NoReplay, Replay, predict, scenario_of};
 
 /// The cause that the analysis must find for the incident's fault.
 pub(super) const CAUSE: Cause = Cause::DiskSync;
-
-/// The values of `--what-if` that the page shows.
-const CHANGES: [&str; 2] = ["disk_sync=-50%", "disk_sync"];
 
 /// What the analysis found of the incident.
 pub(super) struct Incident<'a> {
@@ -31,7 +27,7 @@ pub(super) struct Incident<'a> {
     pub(super) read: &'a Request,
     pub(super) diagram: Sequence,
     /// The period of the fault, in nanoseconds since the Unix epoch.
-    active_ns: Range<u64>,
+    pub(super) active_ns: Range<u64>,
 }
 
 impl<'a> Incident<'a> {
@@ -67,18 +63,6 @@ impl<'a> Incident<'a> {
             }
         }
         None
-    }
-
-    /// Replays the requests of the incident, with half of its fault and without it.
-    pub(super) fn what_if(&self, traces: &TraceSet) -> Result<Result<Replay, NoReplay>> {
-        let scenario = match scenario_of(traces, self.active_ns.clone()) {
-            Ok(scenario) => scenario,
-            Err(reason) => return Ok(Err(reason)),
-        };
-
-        let changes = CHANGES.iter().filter_map(|text| Change::parse(text).ok()?);
-        let expected = Expected { cause: Some(CAUSE), threshold_ns: None };
-        predict(&scenario, expected, &Vec::from_iter(changes), false)
     }
 
     /// Returns the map of the quorum reads up to the incident's end: its own, beside the healthy ones.

@@ -12,6 +12,8 @@ mod progress;
 mod report;
 mod results;
 mod runs;
+#[cfg(feature = "sim")]
+mod what_if;
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -61,7 +61,10 @@ pub(crate) fn write(
         None => Sequence::new(&analysis, None),
     };
     let has_diagram = diagram.is_some();
-    let what_if = incident.map(|incident| incident.what_if(traces)).transpose()?;
+    #[cfg(feature = "sim")]
+    let what_if = super::what_if::html(incident, traces)?;
+    #[cfg(not(feature = "sim"))]
+    let what_if = String::new();
     let index =
         Index { analysis: &analysis, view, faults, incident, what_if, map: &map, has_diagram, out };
     output::file::write(&out.join(INDEX), index.html())?;

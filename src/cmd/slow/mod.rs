@@ -11,6 +11,7 @@ pub(crate) mod json;
 mod log_json;
 pub(crate) mod picture;
 mod score;
+#[cfg_attr(not(feature = "sim"), path = "without_sim.rs")]
 mod what_if;
 
 use std::cmp::Reverse;
@@ -201,7 +202,7 @@ pub(crate) fn run(args: &SlowArgs, input_options: &InputOptions) -> Result<ExitC
         return database::dry_run(&inputs, &options);
     }
 
-    if options.wanted.is_some() || args.what_if.iter().any(|it| it.replayed().is_some()) {
+    if options.wanted.is_some() || args.what_if.iter().any(WhatIfArg::is_replayed) {
         crate::input::large_input::make_repeatable(&inputs, &options)?;
     }
     let mut analysis = database::analyze(&inputs, &options)?;

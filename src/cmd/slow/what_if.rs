@@ -32,7 +32,11 @@ impl WhatIfArg {
         }
     }
 
-    pub(super) fn replayed(&self) -> Option<Change> {
+    pub(super) fn is_replayed(&self) -> bool {
+        matches!(self, WhatIfArg::Replayed(_))
+    }
+
+    fn replayed(&self) -> Option<Change> {
         match self {
             WhatIfArg::Replayed(change) => Some(change.clone()),
             WhatIfArg::Subtracted(_) => None,
