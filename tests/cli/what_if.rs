@@ -130,6 +130,39 @@ fn a_store_that_never_came_back_can_be_kept_up() {
     assert!(before.as_u64() >= Some(29) && after == 0, "{}", answer["replay"]);
 }
 
+#[test]
+fn a_change_that_needs_what_no_span_has_recorded_is_not_predicted() {
+    let reads = "r: repeat 10ms for 400ms read n1 k";
+    for (script, change, reason) in [
+        (format!("slow * 4ms\n{reads}"), "read=quorum", "none was recorded"),
+        (
+            format!("{reads} quorum\nrun 100ms\npause all n1\nrun 60ms\nresume all n1"),
+            "read=replica",
+            "arrivals",
+        ),
+    ] {
+        let directory = recorded(&format!("world\nelect n1\nwrite n1 k v\n{script}"));
+        let answer = report(directory.path(), &format!("--what-if {change}"));
+
+        assert_eq!(answer["what_if"], serde_json::json!([]));
+        assert!(answer["replay"]["refusals"].to_string().contains(reason), "{}", answer["replay"]);
+    }
+}
+
+#[test]
+fn a_crash_and_a_transfer_keep_their_commands() {
+    let directory = recorded(
+        "world\nelect n1\nr: repeat 20ms for 1600ms read leader k quorum\nrun 1200ms\ncrash n3\nrun 200ms\n\
+         restart n3\nrun 100ms\ntransfer n2",
+    );
+    raftlens(directory.path(), &format!("convert {SPANS} -o incident.sim"));
+
+    let script = fs::read_to_string(directory.path().join("incident.sim")).unwrap();
+    let has = |word: &str| script.lines().any(|line| line.starts_with(word));
+    assert!(has("crash n3") && has("restart n3") && has("transfer n2"), "{script}");
+    assert!(!has("cut") && !has("write"), "{script}");
+}
+
 /// Returns a script, a change, and the script with that change.
 fn generated(seed: u64) -> [String; 3] {
     let mut rng = SmallRng::seed_from_u64(seed);

@@ -47,6 +47,14 @@ pub(crate) enum ChangeError {
     NoFault,
     #[error("the recording has no fault that gives this cause")]
     NotRecorded,
+    #[error(
+        "its reads would wait for messages, and none was recorded since the first read; record some writes or ReadIndex reads too"
+    )]
+    UnknownLinks,
+    #[error(
+        "a pause of one process has delayed the start of its reads, so their arrivals at another store are unknown"
+    )]
+    HiddenArrivals,
 }
 
 /// What a fault slows or stops.
@@ -136,6 +144,14 @@ fn is_option_of_world(text: &str) -> bool {
 
 impl Scenario {
     fn change_reads(&mut self, asked: Asked) -> Result<(), ChangeError> {
+        let mut reads = self.loads.iter().filter(|(kind, _)| kind.asked != Asked::Write);
+        let is_replica = |asked| asked == Asked::ReplicaRead;
+        if reads.any(|(kind, _)| is_replica(kind.asked) != is_replica(asked))
+            && self.has_partial_pause()
+        {
+            return Err(ChangeError::HiddenArrivals);
+        }
+
         for (kind, _) in self.loads.iter_mut().filter(|(kind, _)| kind.asked != Asked::Write) {
             if asked == Asked::ReplicaRead && kind.asked != asked {
                 let leader = self.leaders.get(&kind.region);
@@ -147,6 +163,13 @@ impl Scenario {
             kind.asked = asked;
         }
         Ok(())
+    }
+
+    /// Whether some stores had a process pause, and others none.
+    fn has_partial_pause(&self) -> bool {
+        let paused =
+            self.stores.iter().filter(|it| self.outages.contains_key(&Outage::Process(**it)));
+        (1..self.stores.len()).contains(&paused.count())
     }
 
     /// Changes the length of each outage behind a cause, and of each delay beyond its normal time.

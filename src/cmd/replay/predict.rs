@@ -47,7 +47,7 @@ pub(crate) struct Expected {
 
 impl Replay {
     /// The headings of its table.
-    pub(crate) const COLUMNS: [&str; 5] = ["run", "lease reads", "mean", "p99", "failed"];
+    pub(crate) const COLUMNS: [&str; 5] = ["run", "lease reads", "mean", "p99", "failed reads"];
 
     /// Iterates over the changes that have a prediction.
     pub(crate) fn changed(&self) -> impl Iterator<Item = (&str, &Outcome)> {
@@ -120,6 +120,13 @@ pub(crate) fn predict(
         let run = match run {
             Ok(run) => Ok(run.with_context(|| format!("--what-if {}", change.text))?),
             Err(error) => Err(error),
+        };
+        let needs_links =
+            run.as_ref().is_ok_and(|it| it.outcome.by_lease < unchanged.outcome.by_lease);
+        let run = if needs_links && !scenario.has_current_links {
+            Err(ChangeError::UnknownLinks)
+        } else {
+            run
         };
         predictions.push(Prediction { change, run });
     }

@@ -73,6 +73,7 @@ pub(super) struct Recording {
     pub(super) settings: Option<String>,
     /// The first start of each store, and each later one.
     pub(super) starts: BTreeMap<Id, Vec<u64>>,
+    pub(super) restarts: Vec<(Id, u64)>,
     /// The times at which each store was seen to be down.
     pub(super) stops: BTreeMap<Id, Vec<u64>>,
     /// A store that crashed may have lost its start.
@@ -112,8 +113,14 @@ impl Recording {
 
             let Some(store) = number(span, "raft.store_id") else { continue };
             self.stores.insert(store);
+            if span.text("error.type") == Some("stopped") {
+                self.stops.entry(store).or_default().push(span.end_ns);
+            }
+
             match &*span.name {
                 READ => self.add_read(span, store),
+                // An admin command, such as a transfer, has no keys.
+                "async_write" if number(span, "write.keys").unwrap_or(0) == 0 => {}
                 "async_write" => self.add_request(span, store, Asked::Write),
                 "step" => self.add_message(span, store, sender(&assembly, at)),
                 "on_persisted" => self.add_wait(Delay::Fsync(store), span, "wait.disk_ns"),
@@ -155,9 +162,6 @@ impl Recording {
     }
 
     fn add_request(&mut self, span: &Span, store: Id, asked: Asked) {
-        if span.text("error.type") == Some("stopped") {
-            self.stops.entry(store).or_default().push(span.end_ns);
-        }
         if self.period_ns.contains(&span.start_ns) {
             let region = number(span, "raft.region_id").unwrap_or(1);
             self.requests.push(Request { start_ns: span.start_ns, asked, store, region });
@@ -217,6 +221,9 @@ impl Recording {
     fn add_other_state(&mut self, span: &Span, store: Id, period_ns: Range<u64>) {
         match &*span.name {
             "raft.start" => {
+                if span.text("raft.reason") == Some("restart") {
+                    self.restarts.push((store, span.start_ns));
+                }
                 self.starts.entry(store).or_default().push(span.start_ns);
                 self.settings = self.settings.take().or(span.text("raft.settings").map(Into::into));
             }

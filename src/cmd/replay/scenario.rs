@@ -63,6 +63,8 @@ pub(crate) struct Scenario {
     pub(super) delays: BTreeMap<Delay, Vec<Level>>,
     pub(super) outages: BTreeMap<Outage, Vec<Range<u64>>>,
     pub(super) transfers: Vec<Transfer>,
+    /// Whether any message between stores was recorded from the first read on.
+    pub(super) has_current_links: bool,
     /// How the recorded reads fared.
     pub(super) recorded: Outcome,
 }
@@ -91,6 +93,7 @@ impl Scenario {
             delays: BTreeMap::new(),
             outages: BTreeMap::new(),
             transfers: Vec::new(),
+            has_current_links: has_current_links(&recording),
             recorded: recording.outcome.clone(),
         };
         scenario.add_transfers(&recording);
@@ -110,6 +113,7 @@ impl Scenario {
     }
 
     fn add_faults(&mut self, mut recording: Recording) {
+        add_silent_crashes(&mut recording);
         self.add_crashes(&recording);
         for (store, periods) in std::mem::take(&mut recording.long_fsyncs) {
             let samples = fit::joined(periods, SAME_STATE_NS).into_iter().map(sample_of);
@@ -228,6 +232,15 @@ fn check(recording: &Recording) -> Result<(), NoReplay> {
     Ok(())
 }
 
+fn has_current_links(recording: &Recording) -> bool {
+    let first_read = recording.requests.iter().find(|request| request.asked != Asked::Write);
+    let from_ns = first_read.map_or(0, |read| read.start_ns);
+
+    let of_links = recording.delays.iter().filter(|(it, _)| matches!(it, Delay::Message { .. }));
+    recording.stores.len() == 1
+        || of_links.flat_map(|(_, samples)| samples).any(|it| it.start_ns >= from_ns)
+}
+
 fn settings(recording: &Recording) -> Result<Vec<String>, NoReplay> {
     let words = recording.settings.iter().flat_map(|text| text.split(' '));
     let mut settings = Vec::from_iter(words.map(str::to_owned));
@@ -304,6 +317,19 @@ fn loads(recording: &Recording) -> Vec<(Kind, Series)> {
         fit::series(&starts).into_iter().map(move |series| (kind, series))
     };
     starts.into_iter().flat_map(of_kind).collect()
+}
+
+/// A killed store records no stop. It went down when the silence began in which it restarted.
+fn add_silent_crashes(recording: &mut Recording) {
+    for &(store, restart_ns) in &recording.restarts {
+        let links = recording.outages.iter();
+        let silences =
+            links.filter(|(it, _)| matches!(it, Outage::Link { from, .. } if *from == store));
+        let periods = fit::joined(silences.flat_map(|(_, periods)| periods.clone()).collect(), 0);
+
+        let stop_ns = periods.iter().find(|it| it.contains(&restart_ns)).map(|it| it.start);
+        recording.stops.entry(store).or_default().extend(stop_ns);
+    }
 }
 
 /// Turns each backlog into a pause of the apply thread, or into a period of slow tasks.
