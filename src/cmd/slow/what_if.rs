@@ -83,9 +83,7 @@ impl Answer {
         let period_ns = reads.and_then(|it| it.period_ns.clone()).filter(|_| is_selected);
         let period_ns = period_ns.map_or(0..u64::MAX, |it| it.start..it.end.saturating_add(1));
 
-        // One request may meet a fault or miss it by a microsecond.
-        let first = analysis.report().first_finding().filter(|finding| finding.impact.affected > 1);
-        let cause = first.and_then(|finding| finding.cause);
+        let cause = analysis.report().first_finding().and_then(|finding| finding.cause);
         let expected = Expected { cause, threshold_ns: analysis.options().threshold_ns };
         let replay = match reads.map(|_| read_scenario(inputs, period_ns, options)).transpose()? {
             Some(Ok(scenario)) => predict(&scenario, expected, &changes, draws)?,
