@@ -46,8 +46,11 @@ fn box_area(node: Node<'_, '_>) -> Area {
 
 fn text_area(text: Node<'_, '_>) -> Area {
     let (width, size) = (number(text, "textLength"), number(text, "font-size"));
-    let left =
-        number(text, "x") - if text.attribute("text-anchor") == Some("end") { width } else { 0.0 };
+    let left = match text.attribute("text-anchor") {
+        Some("end") => number(text, "x") - width,
+        Some("middle") => number(text, "x") - width / 2.0,
+        _ => number(text, "x"),
+    };
     [left, number(text, "y") - 0.75 * size, left + width, number(text, "y") + 0.2 * size]
 }
 
