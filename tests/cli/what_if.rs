@@ -2,7 +2,9 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
+use raftlens_cluster::{ClusterConfig, ReadFrom, StoreId};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 use rand::{Rng as _, SeedableRng as _};
@@ -161,6 +163,26 @@ fn a_crash_and_a_transfer_keep_their_commands() {
     let has = |word: &str| script.lines().any(|line| line.starts_with(word));
     assert!(has("crash n3") && has("restart n3") && has("transfer n2"), "{script}");
     assert!(!has("cut") && !has("write"), "{script}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_recording_of_a_traced_cluster_has_its_settings_and_its_leader() {
+    // Without a subscriber, the cluster would install one for all tests of this process.
+    let _subscriber = tracing::subscriber::set_default(tracing_subscriber::registry());
+
+    let directory = tempfile::tempdir().unwrap();
+    let config = ClusterConfig::new(directory.path().join("data"), Vec::new());
+    let cluster =
+        raftlens_cluster::start(config.with_lease(Duration::from_millis(5))).await.unwrap();
+    cluster.client().read(b"key", ReadFrom::Replica(StoreId(2))).await.unwrap();
+    raftlens_cluster::save(&cluster.stop().await.unwrap(), directory.path().join("run.otlp.pb"))
+        .unwrap();
+
+    raftlens(directory.path(), "convert run.otlp.pb -o incident.sim");
+    let script = fs::read_to_string(directory.path().join("incident.sim")).unwrap();
+    for part in [" lease=5ms ", "elect n1 ", "read n2 k replica"] {
+        assert!(script.contains(part), "{script}");
+    }
 }
 
 /// Returns a script, a change, and the script with that change.

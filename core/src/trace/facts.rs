@@ -105,6 +105,7 @@ impl Fact {
             Fact::Stop { has_failed } => span!(
                 "raft.stop",
                 raft.reason = if has_failed { "error" } else { "shutdown" },
+                raft.settings = Empty,
                 error.type = Empty,
                 error = Empty,
             ),
@@ -147,8 +148,9 @@ impl Fact {
 }
 
 /// Records that a store stops, with the error that stops it.
-pub(crate) fn record_stop(store: StoreId, error: Option<&Error>) {
+pub(crate) fn record_stop(store: StoreId, settings: &str, error: Option<&Error>) {
     let span = Fact::Stop { has_failed: error.is_some() }.span(store, Duration::ZERO);
+    span.record("raft.settings", settings);
     if let Some(error) = error {
         tracing::record_all!(span, error.type = error.code(), error = %error);
     }

@@ -1,4 +1,4 @@
-//! The settings that a store records when it starts, so that the simulator can replay its recording.
+//! The settings that a store records when it starts and stops, so that the simulator can replay its recording.
 
 use std::time::Duration;
 

@@ -23,6 +23,8 @@ use crate::trace::thread_meter::ThreadTimes;
 #[derive(Clone, Debug)]
 pub(crate) struct Watchdog {
     store: StoreId,
+    /// A recording may begin after the start, so the stop has them too.
+    settings: Arc<str>,
     threads: Arc<Mutex<Threads>>,
 }
 
@@ -50,11 +52,9 @@ struct Threads {
 impl Watchdog {
     /// Records the start of a store.
     pub(crate) fn start(store: StoreId, is_new: bool, config: &Config) -> Watchdog {
-        let span = Fact::Start { is_new }.span(store, Duration::ZERO);
-        if !span.is_disabled() {
-            span.record("raft.settings", settings::of(config));
-        }
-        Watchdog { store, threads: Arc::default() }
+        let settings = Arc::<str>::from(settings::of(config));
+        Fact::Start { is_new }.span(store, Duration::ZERO).record("raft.settings", &*settings);
+        Watchdog { store, settings, threads: Arc::default() }
     }
 
     fn lock(&self) -> MutexGuard<'_, Threads> {
@@ -189,7 +189,7 @@ impl Watchdog {
         let stopped = Threads { has_stopped: true, ..Threads::default() };
         let had_stopped = std::mem::replace(&mut *self.lock(), stopped).has_stopped;
         if !had_stopped {
-            record_stop(self.store, error);
+            record_stop(self.store, &self.settings, error);
         }
     }
 }

@@ -46,7 +46,7 @@ pub(crate) enum NoReplay {
     Sample,
     #[error(
         "the recording lacks the settings of its stores, which they record from version 0.2.0 on \
-         when they start"
+         when they start and stop"
     )]
     NoSettings,
     #[error("the recording has no message between stores, so the time of a round trip is unknown")]

@@ -82,6 +82,8 @@ pub(super) struct Recording {
     pub(super) requests: Vec<Request>,
     pub(super) outcome: Outcome,
     pub(super) elections: BTreeMap<Id, Vec<Election>>,
+    /// For each region, the first time at which a store acted as its leader, and that store.
+    pub(super) first_leaders: BTreeMap<Id, (u64, Id)>,
     pub(super) delays: BTreeMap<Delay, Vec<Sample>>,
     /// The states in which a store waited for its disk.
     pub(super) long_fsyncs: BTreeMap<Id, Vec<Range<u64>>>,
@@ -126,6 +128,13 @@ impl Recording {
                 "on_persisted" => self.add_wait(Delay::Fsync(store), span, "wait.disk_ns"),
                 "answer_write" => self.add_wait(Delay::ApplyTask(store), span, "wait.engine_ns"),
                 _ => self.add_state(span, store),
+            }
+
+            let region = number(span, "raft.region_id");
+            if let Some(region) = region.filter(|_| span.text("raft.role") == Some("leader")) {
+                let seen = (span.end_ns, store);
+                let first = self.first_leaders.entry(region).or_insert(seen);
+                *first = seen.min(*first);
             }
 
             let voters = span.text("quorum.voters").into_iter().flat_map(|ids| ids.split(','));
@@ -219,13 +228,14 @@ impl Recording {
     }
 
     fn add_other_state(&mut self, span: &Span, store: Id, period_ns: Range<u64>) {
+        self.settings = self.settings.take().or(span.text("raft.settings").map(Into::into));
+
         match &*span.name {
             "raft.start" => {
                 if span.text("raft.reason") == Some("restart") {
                     self.restarts.push((store, span.start_ns));
                 }
                 self.starts.entry(store).or_default().push(span.start_ns);
-                self.settings = self.settings.take().or(span.text("raft.settings").map(Into::into));
             }
             "raft.stop" => self.stops.entry(store).or_default().push(span.start_ns),
             "raft.persist" => self.long_fsyncs.entry(store).or_default().push(period_ns),

@@ -281,9 +281,11 @@ fn period_ns(recording: &Recording) -> Result<Range<u64>, NoReplay> {
 
 /// Returns the leader of the region of a request at its start, or else the first one.
 fn leader(recording: &Recording, request: &Request) -> Option<Id> {
-    let elections = recording.elections.get(&request.region)?;
+    let elections = recording.elections.get(&request.region).map_or(&[][..], Vec::as_slice);
     let held = elections.partition_point(|it| it.period_ns.end <= request.start_ns);
-    elections.get(held.saturating_sub(1)).map(|election| election.leader)
+
+    let first = recording.first_leaders.get(&request.region).map(|(_, store)| *store);
+    elections[..held].last().map(|election| election.leader).or(first)
 }
 
 fn first_leaders(recording: &Recording) -> BTreeMap<Id, Id> {
