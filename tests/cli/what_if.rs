@@ -62,6 +62,16 @@ fn half_the_apply_time_also_removes_its_queue() {
 }
 
 #[test]
+fn a_link_that_is_always_slow_is_a_fault_despite_its_jitter() {
+    let script = |low_us: u64| {
+        let jitter =
+            format!("slow * {low_us}us\nrun 50ms\nslow * {}us\nrun 50ms\n", low_us * 9 / 8);
+        format!("world\nelect n1\nr: repeat 23ms for 600ms read n1 k quorum\n{}", jitter.repeat(6))
+    };
+    assert_eq!(predicts(&script(8_000), "quorum_network=-50%", &script(4_000)), Some(true));
+}
+
+#[test]
 fn another_lease_is_predicted_and_an_unsafe_one_refused() {
     let script =
         |lease| format!("world lease={lease}\nelect n1\nslow * 6ms\nrepeat 25ms for 1s read n1 k");

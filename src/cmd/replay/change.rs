@@ -13,6 +13,10 @@ use super::scenario::{Scenario, Target, is_setting};
 /// A delay that is high for less than 1/N of the time only has outliers. The value is a choice.
 const FAULT_DIVISOR: u64 = 100;
 
+/// A delay varies without any fault by this many nanoseconds, which is two ticks of tokio's timer, or by 1/N.
+const JITTER_NS: u64 = 2_000_000;
+const JITTER_DIVISOR: u64 = 4;
+
 /// A change to a recorded run.
 #[derive(Clone, Debug)]
 pub(crate) struct Change {
@@ -210,7 +214,9 @@ impl Scenario {
         let period_ns = self.period_ns.clone();
         let varies = has_fault
             || delays.iter().any(|levels| {
-                let slow_ns = time_above(levels, usual_ns(levels, &period_ns), &period_ns);
+                let usual_ns = usual_ns(levels, &period_ns);
+                let limit_ns = usual_ns.saturating_add(JITTER_NS.max(usual_ns / JITTER_DIVISOR));
+                let slow_ns = time_above(levels, limit_ns, &period_ns);
                 slow_ns * FAULT_DIVISOR >= period_ns.end - period_ns.start
             });
         for levels in &mut delays {
