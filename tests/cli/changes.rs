@@ -25,10 +25,6 @@ enum Wrong {
     Stock,
     /// `web` is starved of CPU: it sends and receives late.
     Web,
-    /// One in four requests to `cart` returns before its query.
-    CartStops,
-    /// The rare gift requests to `web` return early, after calling `card`.
-    GiftsStop,
     /// One in four queries of `stock` fails.
     StockFails,
 }
@@ -113,9 +109,6 @@ impl Shop {
     fn serve(&mut self, service: &str, mut at: At) -> u64 {
         let is_slow = (self.wrong, service) == (Wrong::Stock, "stock");
         at.now_ns += self.takes(if is_slow { 80.0 } else { 2.0 }) / 2 * 2;
-        if (self.wrong, service) == (Wrong::CartStops, "cart") && self.draw() < 0.25 {
-            return at.now_ns;
-        }
         let query = self.takes(3.0) / 2 * 2;
         let fails = (self.wrong, service) == (Wrong::StockFails, "stock") && self.draw() < 0.25;
         let name = format!("SELECT {service}");
@@ -133,9 +126,6 @@ impl Shop {
             self.span(at, (root, "GET /"), |shop, mut at| {
                 if is_gift {
                     at.now_ns = shop.call(root, "card", at);
-                    if shop.wrong == Wrong::GiftsStop {
-                        return at.now_ns;
-                    }
                 }
                 at.now_ns = shop.call(root, "cart", at);
                 if root == "web" {
@@ -179,7 +169,6 @@ fn the_service_that_changed_is_named_and_not_its_callers_long_test() {
         (Wrong::WayToCart, "regression: calls to cart: +"),
         (Wrong::Stock, "regression: stock adds "),
         (Wrong::Web, "regression: calls from web: +"),
-        (Wrong::CartStops, "early return: cart: "),
         (Wrong::StockFails, "errors: stock SELECT stock: error rate 0% -> "),
     ] {
         let mut during = Shop::new(2);
@@ -217,20 +206,6 @@ fn three_calls_are_enough_if_each_takes_many_times_as_long() {
         "{found:#?}"
     );
     assert_eq!(found_while(Wrong::Nothing), Vec::<String>::new());
-}
-
-#[test]
-fn a_step_that_few_requests_take_is_enough_to_see_where_they_stop() {
-    let directory = tempfile::tempdir().unwrap();
-    let directory = directory.path();
-    for (name, wrong) in [("before.csv", Wrong::Nothing), ("during.csv", Wrong::GiftsStop)] {
-        let mut shop = Shop::new(4);
-        shop.wrong = wrong;
-        shop.run(0, 450);
-        shop.write(directory, name);
-    }
-    let found = changes(&["during.csv", "--baseline", "before.csv"], directory);
-    assert!(found.len() == 1 && found[0].starts_with("early return: web: 0% -> 7."), "{found:#?}");
 }
 
 #[test]

@@ -8,11 +8,17 @@ const START_US: u64 = 1_780_000_000_000_000;
 
 /// Zipkin spans, in the order of their IDs.
 #[derive(Default)]
-struct Spans(Vec<Value>);
+pub(crate) struct Spans(Vec<Value>);
 
 impl Spans {
     /// Adds a span of the service `farm`, with its start and duration in milliseconds. Returns its index.
-    fn add(&mut self, parent: Option<usize>, name: &str, start_ms: u64, ms: u64) -> usize {
+    pub(crate) fn add(
+        &mut self,
+        parent: Option<usize>,
+        name: &str,
+        start_ms: u64,
+        ms: u64,
+    ) -> usize {
         let id = format!("{:016x}", self.0.len() + 1);
         self.0.push(json!({
             "traceId": parent.map_or(json!(id), |at| self.0[at]["traceId"].clone()),
@@ -23,19 +29,19 @@ impl Spans {
         self.0.len() - 1
     }
 
-    fn set(&mut self, at: usize, field: &str, value: Value) -> usize {
+    pub(crate) fn set(&mut self, at: usize, field: &str, value: Value) -> usize {
         self.0[at][field] = value;
         at
     }
 
-    fn save(&self) -> Sandbox {
+    pub(crate) fn save(&self) -> Sandbox {
         let sandbox = Sandbox::new();
         sandbox.write_text("in.json", &json!(self.0).to_string());
         sandbox
     }
 
     /// Returns the report of `slow` on one line.
-    fn report(&self) -> String {
+    pub(crate) fn report(&self) -> String {
         flat(&self.save().stdout(&["slow", "in.json"]))
     }
 }
@@ -45,7 +51,7 @@ fn flat(text: &str) -> String {
 }
 
 #[track_caller]
-fn assert_has(text: &str, part: &str) {
+pub(crate) fn assert_has(text: &str, part: &str) {
     assert!(text.contains(part), "no {part:?} in: {text}");
 }
 
@@ -191,7 +197,7 @@ fn the_picture_marks_no_work_after_the_response() {
 }
 
 #[test]
-fn a_headline_has_the_median_of_the_requests_in_its_row() {
+fn transit_time_is_a_row_and_no_finding() {
     let mut spans = Spans::default();
     for (number, transit_ms) in (0..).zip([25, 30, 700, 35, 40, 720, 740]) {
         let root = spans.add(None, "GET /wool", number * 9_000, transit_ms + 4);
@@ -206,8 +212,8 @@ fn a_headline_has_the_median_of_the_requests_in_its_row() {
     }
 
     let report = spans.report();
-    assert_has(&report, "transit time: farm shear -> barn: 720 ms of");
-    assert_has(&report, "3 requests, 100% of the lost time");
+    assert_has(&report, "98% 100% 327 ms farm shear, in transit to barn");
+    assert!(!report.contains("transit time:"), "{report}");
 }
 
 #[test]

@@ -116,25 +116,7 @@ fn a_general_slowdown_is_drawn_on_every_service() {
 }
 
 #[test]
-fn the_phases_of_a_profile_are_no_traffic_mix() {
-    let (mut events, mut now_us) = (Vec::new(), 0);
-    for (phase, usual_us) in [("parse", 700), ("optimize", 6_000)] {
-        for unit in 0..150 {
-            let duration_us = if unit == 31 { usual_us * 90 } else { usual_us + unit * 37 % 500 };
-            events.push(json!({
-                "name": phase, "ph": "X", "pid": 1, "tid": 1, "ts": now_us, "dur": duration_us,
-                "args": {"unit": format!("lib/u{unit}.c"), "level": "O2"},
-            }));
-            now_us += duration_us + 9_000;
-        }
-    }
-
-    let text = stdout_of_line(input(&json!(events).to_string()).path(), "slow in");
-    assert!(text.contains("540 ms with unit=lib/u31.c") && !text.contains("traffic mix"), "{text}");
-}
-
-#[test]
-fn a_call_that_only_the_slow_frames_of_a_profile_make_is_the_first_finding() {
+fn a_call_that_only_the_slow_frames_of_a_profile_make_is_the_first_row() {
     let slice = |name: &str, start_us: u64, duration_us: u64| json!({"name": name, "ph": "X", "pid": 1, "tid": 1, "ts": start_us, "dur": duration_us});
     let mut events = Vec::new();
     for frame in 0..200 {
@@ -149,8 +131,11 @@ fn a_call_that_only_the_slow_frames_of_a_profile_make_is_the_first_finding() {
     }
 
     let text = stdout_of_line(input(&json!(events).to_string()).path(), "slow in");
-    let extra_call = text.find("pathfind is called by 10 of 200").expect(&text);
-    assert!(!text[..extra_call].contains("of self time"), "{text}");
+    let first_row = text.lines().skip_while(|line| !line.contains("where the time goes")).nth(1);
+    assert!(
+        first_row.is_some_and(|row| row.contains("100%") && row.ends_with("pathfind")),
+        "{text}"
+    );
 }
 
 #[test]

@@ -92,9 +92,6 @@ fn a_service_without_raft_gets_its_critical_path() {
     fs::write(folder.path().join("stages.json"), STAGES).unwrap();
     let told = text(&program::run(folder.path(), &["slow", "stages.json"]));
     assert!(told.starts_with("1 request"), "{told}");
-    // One request alone is explained by its own spans. Different stages may depend on each other.
-    let found = json_of(&program::run(folder.path(), &["slow", "stages.json", "--json"]));
-    assert_eq!(found["reasons"][0]["kind"], "slow_operation");
     for line in ["50%      50.0 µs  shop two", "30%      30.0 µs  shop three"] {
         assert!(told.contains(line), "{line} is not in\n{told}");
     }
@@ -396,7 +393,7 @@ fn the_first_finding_of_a_single_trace_says_where_its_time_went() {
     let folder = tempfile::tempdir().unwrap();
     for (trace, expected) in traces {
         fs::write(folder.path().join("one.json"), trace).unwrap();
-        let found = json_of(&program::run(folder.path(), &["slow", "one.json", "--json"]));
+        let found = json_of(&program::run(folder.path(), &["explain", "one.json", "--json"]));
         let first = found["reasons"][0]["sentence"].as_str().unwrap();
         assert!(first.contains(expected), "{first}");
     }

@@ -5,8 +5,8 @@ use std::collections::HashMap;
 
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::internal::analysis::spans::{
-    CriticalPath, RequestReasons, Step, StepKind, TimeRow, TimeTable, last_end_ns, problems,
-    sum_of_rows,
+    CriticalPath, Problem, RequestReasons, Step, StepKind, TimeRow, TimeTable, last_end_ns,
+    problems, sum_of_rows,
 };
 use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::internal::model::view::SpanView as _;
@@ -137,6 +137,23 @@ impl<'a> Requests<'a> {
         document.note(line);
     }
 
+    /// Returns the problems of all requests by their kind, each with its number of occurrences.
+    fn problems(&self) -> Vec<(Problem, usize)> {
+        let (mut all, mut places) = (Vec::new(), HashMap::new());
+        for request in &self.all {
+            for (problem, times) in problems(self.assembly, request.time.path.root) {
+                let at = *places.entry(problem.clone()).or_insert(all.len());
+                if at == all.len() {
+                    all.push((problem, 0));
+                }
+                all[at].1 += times;
+            }
+        }
+
+        all.sort_by_key(|(problem, _)| problem.kind);
+        all
+    }
+
     /// Says so first if a trace spent most of its time between its requests, and names the longest gap.
     fn render_idle_time(&self, document: &mut Document) {
         if self.all.len() < 2 {
@@ -195,8 +212,7 @@ impl<'a> Requests<'a> {
         ]);
 
         // What the spans state comes before anything that is computed from them.
-        let problems = problems(self.assembly, path.root);
-        super::findings::render_problems(document, &problems);
+        super::findings::render_problems(document, &self.problems());
         self.render_idle_time(document);
 
         // A repair of the times changes the figures below it.

@@ -188,6 +188,8 @@ fn a_lone_request_is_not_explained_by_a_slower_raft_write() {
     let traces = TraceSet { resources: vec![Resource::default()], spans };
     sandbox.write("input", &traces, Format::OtlpJsonLines);
     let report = sandbox.json(&["slow", "input"]);
-    let sentence = report["reasons"][0]["sentence"].as_str().unwrap();
-    assert!(sentence.contains("change_membership has 90"), "{sentence}");
+    let budgets = report["budgets"].as_array().unwrap().iter();
+    let mut rows = budgets.flat_map(|budget| budget["rows"].as_array().unwrap());
+    let own = rows.find(|row| row["component"]["operation"] == "change_membership").unwrap();
+    assert_eq!(own["time_ns"], 90 * MS);
 }

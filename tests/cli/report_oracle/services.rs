@@ -38,3 +38,17 @@ fn check(seed: u64) -> Checked {
 fn every_figure_is_that_of_the_generated_requests_long_test() {
     check_seeds((0..20).chain(HARD_SEEDS).collect(), check);
 }
+
+#[test]
+#[ignore = "long: requests of 20,000 spans"]
+fn the_tables_count_every_call_of_large_requests_long_test() {
+    check_seeds((0..3).collect(), |seed| {
+        let input = generate::large_input(seed);
+        let files = [("spans.jsonl", input.otlp())];
+
+        let report = slow(&files, &[]);
+        text::check(&input, &report).map_err(|error| format!("{error}\n{report}"))?;
+        let report = slow(&files, &["--verbose"]);
+        text::check_verbose(&input, &report).map_err(|error| format!("{error}\n{report}"))
+    });
+}

@@ -11,15 +11,13 @@
 //! | attribute | calls twice as slow (1.5 times with AUC ≥ 0.9), their requests 10% slower |
 //! | attributes, outliers and patterns | 2% of all request time, or requests 20 times as slow |
 //! | pattern without a comparison | a third of its requests' time, and 20 ms for a wait; a fifth for an N+1 or a concurrency limit |
-//! | extra call | its requests 3 times as slow; 10% of all request time |
-//! | component without a pattern | 35% of the excess time and twice its typical share; 10% of all request time |
-//! | changed mix, higher load, everything slower | mean latency 30% higher |
+//! | everything slower | mean latency 30% higher |
 //!
 //! A request is slow from three times the median of the unaffected requests of its root operation, and
 //! from 1 ms at least. If the first finding slows requests by less, the threshold is halfway to those.
 //!
 //! Values marked "generator" were set by judgement, not by a parameter sweep, and checked on seeds
-//! 0 to 399 of `tracer/analysis/tests/analysis/incidents`.
+//! 0 to 399 of `tracer/contrib/services/tests/services/incidents`.
 //! The first groups and `agreement` are shared by several detectors on purpose; the other fields have
 //! one purpose each. The thresholds of other stages, and the bounds on memory and work, stand beside
 //! the code that uses them.
@@ -48,7 +46,7 @@ pub struct Tuning {
     pub regression_ratio: f64,
     /// Least slowdown of the requests that a finding affects; also the default of `--tolerance`.
     pub min_slowdown: f64,
-    /// Least slowdown that is reported without naming a service: load, mix or everything slower.
+    /// Least slowdown that is reported for all services together.
     pub diffuse_slowdown: f64,
     /// Least ratio for a split that was searched for, in attributes or in time (generator).
     pub split_ratio: f64,
@@ -82,9 +80,6 @@ pub struct Tuning {
     /// Fewest requests of an operation for its median to define what is slow.
     pub min_median_requests: usize,
 
-    /// Least share of the excess time of slow requests for a component to be a finding by that alone.
-    /// The largest component of recorded fault-free services has 16% to 32%.
-    pub excess_share: f64,
     /// Fewest services that must be slower for "everything" to be.
     pub min_global_services: usize,
 
@@ -106,10 +101,6 @@ pub struct Tuning {
     pub min_dominant_wait_ns: u64,
     /// Shortest wait of a Raft request that stands out from the latency tail, in nanoseconds.
     pub(crate) min_store_wait_ns: u64,
-    /// Quantile up to which the calls of a contended component count as not having waited.
-    pub uncontended_quantile: f64,
-    /// Least ratio of the median of its other calls to that of the uncontended ones.
-    pub contention_ratio: f64,
     /// Least share of all time that a component could explain, for it to be searched for a split.
     pub min_potential_share: f64,
     /// Least share of outliers among the calls with an attribute, for it to explain them.
@@ -123,23 +114,11 @@ pub struct Tuning {
     pub facet_ratio: f64,
     /// A change point within this many first requests is the filling of a queue, not a regression.
     pub max_ramp_up_requests: usize,
-    /// Least share of its requests that a finding further down explains, for an outcome to repeat it.
-    pub echo_share: f64,
     /// Least share of a finding's time that one label must have to describe it.
     pub common_label_share: f64,
-    /// Most callers outside a split, relative to its reference, for it to select just the callers.
-    pub max_unaffected_ratio: f64,
     /// Largest share of the earlier calls that a version may have and still be a deployment.
     pub max_early_version_share: f64,
 
-    /// Largest fraction of the baseline's calls with an outcome, for that outcome to be new.
-    pub max_baseline_rate: f64,
-    /// Least rise of the median seriality of child calls: 0 is parallel, and 1 sequential.
-    pub min_seriality_rise: f64,
-    /// Most time that those calls may have gained, relative to the time lost to their order.
-    pub max_added_time_ratio: f64,
-    /// Least number of parallel runs of the same calls, relative to the sequential ones.
-    pub parallel_share: f64,
     /// Most growth of all calls, relative to that of one callee's, for traffic to be rerouted.
     pub max_rerouted_growth: f64,
 
@@ -208,7 +187,6 @@ pub const TUNING: Tuning = Tuning {
     slow_ratio: 3.0,
     min_median_requests: 8,
 
-    excess_share: 0.35,
     min_global_services: 2,
 
     label_share: 0.1,
@@ -219,8 +197,6 @@ pub const TUNING: Tuning = Tuning {
     measured_share: 0.2,
     min_dominant_wait_ns: 20_000_000,
     min_store_wait_ns: 10_000_000,
-    uncontended_quantile: 0.1,
-    contention_ratio: 10.0,
     min_potential_share: 0.01,
     outlier_share: 0.5,
     uniform_ratio: 1.2,
@@ -228,15 +204,9 @@ pub const TUNING: Tuning = Tuning {
     duplicate_share: 0.5,
     facet_ratio: 0.5,
     max_ramp_up_requests: 24,
-    echo_share: 0.5,
     common_label_share: 0.5,
-    max_unaffected_ratio: 0.1,
     max_early_version_share: 0.1,
 
-    max_baseline_rate: 0.1,
-    min_seriality_rise: 0.1,
-    max_added_time_ratio: 0.5,
-    parallel_share: 0.1,
     max_rerouted_growth: 0.5,
 
     min_stall_ns: 10_000_000,

@@ -149,6 +149,8 @@ fn check_causes(all: &Group<'_>, report: &str) -> Checked {
     for row in &rows[1..] {
         let name = *row.last().unwrap();
         let group = match name {
+            // It is a part of the row above.
+            _ if name.starts_with("- ") => continue,
             "total" => all.clone(),
             "the logs do not show why" => rest.only(|request| request.delay.cause.is_none()),
             _ if name.contains("more cause") => rest.only(|request| request.delay.cause.is_some()),

@@ -33,6 +33,15 @@ enum Naming {
     Handler,
 }
 
+impl Naming {
+    fn operation(self, route: &str) -> String {
+        match self {
+            Naming::Handler => format!("farm list_{route}"),
+            _ => format!("farm GET /{route}"),
+        }
+    }
+}
+
 /// One step of a request.
 #[derive(Clone)]
 pub(super) struct Step {
@@ -106,6 +115,35 @@ pub(super) fn input(seed: u64) -> Input {
     Input { requests, threshold_ns, naming }
 }
 
+/// Returns an input with batch jobs of over 20,000 spans, and with long polls that take most of the time.
+pub(super) fn large_input(seed: u64) -> Input {
+    const BATCH_STEPS: usize = 20_000;
+    const POLL_NS: u64 = 30_000 * MS;
+
+    let mut random = StdRng::seed_from_u64(seed);
+    let naming = [Naming::Handler, Naming::SpanName, Naming::Attributes][seed as usize % 3];
+    let mut requests = healthy_requests(&mut random, naming);
+    requests.retain(|request| request.route == ROUTES[0]);
+    let normal_ns = requests.iter().map(Request::ns).max().unwrap();
+    delay(&mut random, &mut requests, 1, normal_ns);
+
+    let first_number = requests.last().unwrap().number + 1;
+    for (number, index) in (first_number..).zip([1, 2, 2, 2, 1, 2, 2]) {
+        let step = |name, ns| Step { name, ns, delay_ns: 0, is_remote: false, has_failed: false };
+        let steps = match index {
+            // The many short calls come first, so a limit on the spans would lose the long ones.
+            1 => Vec::from_iter((0..BATCH_STEPS).map(|at| match at < BATCH_STEPS * 3 / 4 {
+                true => step(STEPS[1][at % 2], jitter(&mut random, MS / 4)),
+                false => step(STEPS[1][2], jitter(&mut random, 8 * MS)),
+            })),
+            _ => vec![step(STEPS[2][0], jitter(&mut random, POLL_NS))],
+        };
+        let route = ROUTES[index];
+        requests.push(Request { number, route, operation: naming.operation(route), steps });
+    }
+    Input { requests, threshold_ns: None, naming }
+}
+
 fn healthy_requests(random: &mut StdRng, naming: Naming) -> Vec<Request> {
     let mut requests = Vec::new();
     for (index, route) in ROUTES.into_iter().enumerate().take(random.random_range(2..=4)) {
@@ -122,10 +160,7 @@ fn healthy_requests(random: &mut StdRng, naming: Naming) -> Vec<Request> {
             steps.push(Step { name, ns, delay_ns: 0, is_remote, has_failed: false });
         }
 
-        let operation = match naming {
-            Naming::Handler => format!("farm list_{route}"),
-            _ => format!("farm GET /{route}"),
-        };
+        let operation = naming.operation(route);
         for _ in 0..count {
             let mut steps = steps.clone();
             steps.iter_mut().for_each(|step| step.ns = jitter(random, step.ns));

@@ -44,6 +44,8 @@ pub struct Budget {
     pub failed: u64,
     /// The number of those that `slow` counts too. A store counts a failed request as failed only.
     pub slow_and_failed: u64,
+    /// The number of requests that did not fail, although one of their calls did.
+    pub with_failed_call: u64,
     /// The number of requests that are neither slow nor failed, but that a finding delays.
     pub delayed: u64,
     /// The number of slow ones that are the first of their operation in their process, within the input.

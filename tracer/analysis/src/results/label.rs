@@ -17,7 +17,8 @@ macro_rules! labels {
         impl FindingLabel {
             /// Iterates over all labels.
             pub fn all() -> impl Iterator<Item = FindingLabel> {
-                let patterns = Pattern::ALL.into_iter().map(FindingLabel::Pattern);
+                let detected = Pattern::ALL.into_iter().filter(|pattern| !pattern.is_only_stored());
+                let patterns = detected.map(FindingLabel::Pattern);
                 patterns.chain([$(FindingLabel::$variant,)*])
             }
 
@@ -36,16 +37,11 @@ labels! {
     Regression = "regression",
     Burst = "burst",
     Errors = "errors",
-    EarlyReturn = "early return",
     MoreCalls = "more calls",
     NewCall = "new call",
-    LostParallelism = "lost parallelism",
-    TrafficMix = "traffic mix",
-    HigherLoad = "higher load",
     SlowInstance = "slow instance",
     SlowSubset = "slow subset",
     Outliers = "outliers",
-    ExtraCall = "extra call",
     SlowRequests = "slow requests",
     SelfTime = "self time",
     CriticalPath = "critical path",

@@ -16,7 +16,6 @@ use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 
 use super::compare::candidate::{Candidate, Context};
-use super::detect::first_calls::FirstCalls;
 use super::detect::limits::Limits;
 use super::detect::locks::Locks;
 use super::detect::stalls::Timeline;
@@ -90,7 +89,7 @@ impl Collector {
         let row = is_sampled.then(|| {
             let mut row = Row::new(assembly, request, resources);
             detect::label(&mut row, &detect::PER_REQUEST);
-            row.truncate();
+            row.truncate(ids);
             Box::new(row)
         });
         sample.add(&ticket, row);
@@ -141,10 +140,9 @@ impl Collector {
         let stalls = self.timeline.into_detector(&attributes);
         for rows in &mut rows {
             detect::waits::drop_uncontended_gaps(rows);
-            let first_calls = FirstCalls::new(rows);
             for row in rows {
                 row.is_first = self.first_requests.has(row);
-                detect::label(row, &[&stalls, &self.locks, &self.limits, &first_calls]);
+                detect::label(row, &[&stalls, &self.locks, &self.limits]);
             }
         }
         let data = Dataset::new(operations, attributes, rows, detect::relabel_siblings);
@@ -224,6 +222,11 @@ impl Analyzer {
         budget.slow_and_first = slow_and_first(rows, &slow);
 
         let slow_rows = || rows.iter().zip(&slow.is_slow).filter(|pair| *pair.1).map(|pair| pair.0);
+        let has_failed_call =
+            |row: &Row| !row.has_failed && row.calls.iter().any(|it| it.has_failed);
+        let with_failed_call = rows.iter().filter(|row| has_failed_call(row)).map(|row| row.weight);
+        budget.with_failed_call = with_failed_call.sum::<f64>().round() as u64;
+
         let requests = cx.requests.round() as u64;
         let mut report = Reasons {
             requests,

@@ -16,16 +16,14 @@ use raftlens_analysis::internal::prepare::window::linked_traces::LinkedTracePart
 use raftlens_analysis::internal::requests::reasons::Reasons;
 use raftlens_analysis::internal::results::label::FindingLabel;
 use raftlens_analysis::internal::results::one_request::Comparison;
-use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_formats::internal::threads::Threads;
 use raftlens_model::TraceSet;
 use raftlens_model::internal::assemble::Assembly;
-use raftlens_model::internal::profile::has_only_threads;
 
 use super::analyzer::{Analyzer, Collector};
 use super::census::Census;
 use super::diff::compare_requests;
-use super::one_run::{explain_profile, remove_unpaired};
+use super::one_run::remove_unpaired;
 use super::render::advice;
 use super::select::slow::Thresholds;
 use super::single::{self, findings_of_slowest};
@@ -72,12 +70,6 @@ impl ServiceExtension for Rules {
             );
         }
 
-        let has_steps =
-            paths.is_profile && paths.reasons().requests >= TUNING.min_median_requests as u64;
-        if let Some(whole) = whole.filter(|whole| is_alone && has_steps && has_only_threads(whole))
-        {
-            explain_profile(whole, paths.reasons_mut());
-        }
         profile.inspect(|whole| remove_unpaired(whole, paths.reasons_mut()));
     }
 
@@ -165,6 +157,7 @@ impl PathTotalsExt for PathTotals {
         let reasons = self.reasons_mut();
         (reasons.budget, reasons.largest_unexplained) = (budget, largest_unexplained);
         (reasons.budget.slow_and_first, reasons.shared_unexplained) = (0, 0);
+        reasons.budget.with_failed_call = 0;
 
         // A sample that favours slow and failed requests has no counts of all.
         (reasons.failures, reasons.warnings, reasons.budget.delayed) = (Vec::new(), Vec::new(), 0);

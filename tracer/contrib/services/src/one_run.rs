@@ -1,48 +1,21 @@
-//! Explains one run of a program, a profile or a single trace, by its largest steps.
-//!
-//! A profile whose root spans repeat is not joined into one request, since it may be of a server. If it is
-//! not, a change in their mix is the next phase of a run, so the question is which steps took the time.
+//! Restricts the findings on one run of a program, and names the largest calls of a step in one trace.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_analysis::internal::attribution::critical_path::CriticalPath;
-use raftlens_analysis::internal::attribution::path_breakdown::repair::assemble;
-use raftlens_analysis::internal::prepare::names::component_of;
 use raftlens_analysis::internal::requests::reasons::Reasons;
-use raftlens_analysis::internal::results::confidence::Confidence;
-use raftlens_analysis::internal::results::figures::{count, percent};
-use raftlens_analysis::internal::results::finding::{
-    Basis, ComponentPart, Finding, Impact, ReasonKind, ShareOf,
-};
-use raftlens_analysis::internal::results::label::FindingLabel;
+use raftlens_analysis::internal::results::finding::ReasonKind;
 use raftlens_analysis::internal::results::one_request::TimeReason;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::operation_names::is_name_of;
 use raftlens_model::internal::profile::TASK;
-use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, TraceSet, Value};
 
 /// The number of steps that are named: as many as fit a report of 24 lines.
 const MAX_STEPS: usize = 3;
 /// The longest attribute value that is quoted, in characters.
 const MAX_VALUE_CHARS: usize = 100;
-
-/// Replaces the findings that presume traffic by one on the largest steps.
-pub(crate) fn explain_profile(traces: &TraceSet, reasons: &mut Reasons) {
-    let mut findings = std::mem::take(&mut reasons.findings);
-    let has_phases = findings.iter().any(|finding| finding.kind == ReasonKind::Traffic);
-    findings.retain(|finding| match finding.kind {
-        ReasonKind::Traffic => false,
-        // Phases differ in their calls by design. In a loop, such as of frames, an extra call is a cause.
-        ReasonKind::OtherCalls => !has_phases,
-        _ => !(has_phases && finding.service().window.is_some()),
-    });
-
-    findings.extend(largest_operation(&assemble(traces), reasons));
-    reasons.findings = findings;
-}
 
 /// Removes the findings that rest on the durations of single slices which cannot be paired. Their sum, and
 /// the time in which any is open, are the same for every pairing.
@@ -52,15 +25,9 @@ pub(crate) fn remove_unpaired(traces: &TraceSet, reasons: &mut Reasons) {
         return;
     }
 
-    let mut findings = std::mem::take(&mut reasons.findings);
-    findings.retain_mut(|finding| {
-        if !names.iter().any(|name| is_name_of(&finding.component.operation, name)) {
-            return true;
-        }
-        finding.evidence.clear();
-        finding.basis == Basis::OneTrace && finding.service().pattern.is_none()
-    });
-    reasons.findings = findings;
+    reasons
+        .findings
+        .retain(|finding| !names.iter().any(|name| is_name_of(&finding.component.operation, name)));
 }
 
 /// Returns the names of the async slices that overlap another of their name and ID. Nothing says which
@@ -77,53 +44,6 @@ fn unpaired_names(traces: &TraceSet) -> BTreeSet<&str> {
     let overlapping =
         slices.windows(2).filter(|pair| pair[0].0 == pair[1].0 && pair[1].1 < pair[0].2);
     overlapping.map(|pair| pair[0].0.2).collect()
-}
-
-/// Returns the finding on the operation with the most self time, if it has several calls.
-fn largest_operation(assembly: &Assembly<'_>, reasons: &Reasons) -> Option<Finding> {
-    let rows =
-        reasons.budget.rows.iter().filter(|row| row.component.part == ComponentPart::SelfTime);
-    let row = rows.max_by_key(|row| row.time_ns)?;
-
-    let spans = &assembly.traces().spans;
-    let is_call = |at: &usize| {
-        let component = component_of(assembly, *at);
-        (&component.service, &component.operation)
-            == (&row.component.service, &row.component.operation)
-    };
-    let mut calls: Vec<&Span> = (0..spans.len()).filter(is_call).map(|at| &spans[at]).collect();
-    calls.sort_by_key(|span| Reverse(span.duration_ns()));
-    calls.get(1)?;
-
-    let share = row.time_ns as f64 / reasons.budget.time_ns.max(1) as f64;
-    let traces: BTreeSet<_> = calls.iter().map(|span| span.trace_id).collect();
-    let headline = format!(
-        "{} has {} of self time ({}) in {}",
-        row.name,
-        write_duration(row.time_ns),
-        percent(share),
-        count(calls.len(), if calls[0].may_be_poll() { "slice" } else { "call" })
-    );
-    Some(Finding {
-        headline,
-        label: FindingLabel::SelfTime.as_str(),
-        basis: Basis::OneTrace,
-        // Without a comparison, nothing shows that the run was slow.
-        confidence: Confidence::Possible,
-        at_fault: row.component.place().into_iter().collect(),
-        component: row.component.clone(),
-        impact: Impact {
-            excess_ns: row.time_ns,
-            share,
-            share_of: ShareOf::AllTime,
-            affected: traces.len() as u64,
-            ..Impact::default()
-        },
-        evidence: largest_steps(&calls, calls.iter().map(|span| span.duration_ns())),
-        examples: vec![calls[0].trace_id],
-        requests: traces.into_iter().collect(),
-        ..Finding::empty()
-    })
 }
 
 /// Adds the largest calls to a reason that sums all calls of an operation, if an attribute tells them

@@ -22,6 +22,8 @@ struct CallCounts {
     calls: BTreeMap<u32, f64>,
     /// The calls at which a failure began.
     failures: BTreeMap<Message, f64>,
+    /// Those of them that any failed request has.
+    in_failed_requests: BTreeSet<Message>,
 }
 
 impl CallCounts {
@@ -29,12 +31,16 @@ impl CallCounts {
         let mut counts = CallCounts::default();
         for row in rows {
             for call in row.calls.iter().filter(|call| call.is_span()) {
-                *counts.calls.entry(call.operation).or_default() += row.weight;
+                let calls = row.weight * call.count() as f64;
+                *counts.calls.entry(call.operation).or_default() += calls;
                 if call.is_failure_origin() {
                     // `error=true` says no more than that it failed.
                     let message =
                         data.error_id(row, call).filter(|id| data.attributes.text(*id) != "true");
-                    *counts.failures.entry((call.operation, message)).or_default() += row.weight;
+                    *counts.failures.entry((call.operation, message)).or_default() += calls;
+                    if row.has_failed {
+                        counts.in_failed_requests.insert((call.operation, message));
+                    }
                 }
             }
         }
@@ -42,8 +48,8 @@ impl CallCounts {
     }
 }
 
-/// Returns the calls at which failures began, by operation and message. Those with the most failures
-/// beyond the baseline's rate come first.
+/// Returns the calls at which failures began, by operation and message. Those in failed requests
+/// come first, and then those with the most failures beyond the baseline's rate.
 pub(super) fn failed_calls(data: &Dataset) -> Vec<FailedCalls> {
     let now = CallCounts::new(data, data.current());
     let before = CallCounts::new(data, &data.rows[data.baseline()]);
@@ -51,26 +57,29 @@ pub(super) fn failed_calls(data: &Dataset) -> Vec<FailedCalls> {
 
     let mut all = Vec::new();
     for (key @ (operation, message), failed) in &now.failures {
-        all.push(FailedCalls {
+        let row = FailedCalls {
             operation: data.label(*operation),
             message: message.map(|id| data.attributes.text(id)).unwrap_or_default(),
             failed: failed.round() as u64,
             calls: whole(now.calls.get(operation)),
             baseline_failed: whole(before.failures.get(key)),
             baseline_calls: whole(before.calls.get(operation)),
-        });
+        };
+        all.push((now.in_failed_requests.contains(key), row));
     }
 
     let added = |row: &FailedCalls| {
         let usual_rate = row.baseline_failed as f64 / row.baseline_calls.max(1) as f64;
         row.failed as f64 - usual_rate * row.calls as f64
     };
+    let rank = |(is_in_failed_request, row): &(bool, FailedCalls)| {
+        (*is_in_failed_request && added(row) > 0.0, added(row))
+    };
     all.sort_by(|a, b| {
-        let by_name = (&a.operation, &a.message).cmp(&(&b.operation, &b.message));
-        added(b).total_cmp(&added(a)).then(by_name)
+        let by_name = (&a.1.operation, &a.1.message).cmp(&(&b.1.operation, &b.1.message));
+        rank(b).0.cmp(&rank(a).0).then(rank(b).1.total_cmp(&rank(a).1)).then(by_name)
     });
-    all.truncate(MAX_LISTED);
-    all
+    all.into_iter().take(MAX_LISTED).map(|(_, row)| row).collect()
 }
 
 /// Returns the warnings that slow requests have, by operation and message, the most frequent first.

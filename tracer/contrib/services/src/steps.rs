@@ -132,7 +132,8 @@ fn steps(row: &Row) -> Vec<Step> {
         let call = row.calls.get(at);
         let path_ns = ns.saturating_sub(call.map_or(0, |call| call.off_path_ns));
         let late_ns = call.map_or(0, |call| row.after_response_ns(call));
-        steps.push(Step { key, path_ns, late_ns, calls: 1 });
+        let path_ns = path_ns.saturating_add(call.map_or(0, |call| call.omitted_ns));
+        steps.push(Step { key, path_ns, late_ns, calls: call.map_or(1, Call::count) });
     }
     for pauses in &row.pauses {
         let [callee, operation] = pauses.between;

@@ -139,8 +139,30 @@ impl<'b, S: SpanSet> Signs<'_, 'b, S> {
         let description = format!(
             "starts {lead} before the message was sent: the consumer was idle, and that time is not counted"
         );
-        let repair = Repair::Times(start_ns.max(producer.start_ns()), span.end_ns());
-        self.occurrence((DefectKind::IdlePoll, at, lead_ns), &description, vec![(at, repair)])
+        let start_ns = start_ns.max(producer.start_ns());
+        let mut repairs = vec![(at, Repair::Times(start_ns, span.end_ns()))];
+        repairs.extend(self.without_idle_time(at, start_ns - span.start_ns()));
+        self.occurrence((DefectKind::IdlePoll, at, lead_ns), &description, repairs)
+    }
+
+    /// Takes the idle time of a poll from the spans around it that begin with it, such as the body of a loop.
+    fn without_idle_time(&self, poll: usize, idle_ns: u64) -> Vec<(usize, Repair)> {
+        let (mut repairs, mut inner) = (Vec::new(), poll);
+        while let Some(at) = self.assembly.parent(inner)
+            && let Some((outer, child)) = self.view(at).zip(self.view(inner))
+            && matches!(
+                outer.kind(),
+                SpanKind::Internal | SpanKind::Unspecified | SpanKind::Consumer
+            )
+            && outer.resource() == child.resource()
+            && self.assembly.children(at).first() == Some(&inner)
+            && outer.start_ns() <= child.start_ns()
+            && child.end_ns() <= outer.end_ns()
+        {
+            repairs.push((at, Repair::Times(outer.start_ns() + idle_ns, outer.end_ns())));
+            inner = at;
+        }
+        repairs
     }
 
     /// Background work keeps busy until it is done, and a workflow's steps are not calls. Leaked

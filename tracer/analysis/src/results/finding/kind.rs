@@ -14,13 +14,13 @@ pub enum ReasonKind {
     Pattern(Pattern),
     /// The excess time is the self time of one operation.
     SlowOperation,
-    /// Slow requests call an operation that others do not call.
+    /// Slow requests call an operation that others do not call. Only in stored reports.
     OtherCalls,
     /// Requests or calls fail.
     Failures,
     /// A regression against a baseline, or since a change point.
     Changed,
-    /// The request mix or the load changed.
+    /// The request mix or the load changed. Only in stored reports.
     Traffic,
     /// A cause in a Raft store. From metrics, it may be more specific than the finding's `cause`.
     Cause(Cause),
@@ -93,6 +93,11 @@ raftlens_model::enum_table! {
 }
 
 impl Pattern {
+    /// Whether only the reports in exports of earlier versions have it.
+    pub(crate) fn is_only_stored(self) -> bool {
+        matches!(self, Pattern::CallsInSequence | Pattern::FirstCall)
+    }
+
     /// Whether the detector has evidence besides a long duration. The other patterns only describe
     /// time that a comparison has found to be excess, unless they dominate all requests.
     pub fn is_structural(self) -> bool {

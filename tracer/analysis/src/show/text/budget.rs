@@ -37,7 +37,11 @@ pub(super) fn summary(document: &mut Document, budgets: &[&Budget]) {
 
     let what = format!("{sample}{}{period}", counts.collect::<Vec<_>>().join(" and "));
     let counted = [format!("{} slow", sum(|budget| budget.slow)), failed];
-    let figures = percentiles.into_iter().flatten().chain(counted);
+    let with_failed_call = match sum(|budget| budget.with_failed_call) {
+        0 => None,
+        requests => Some(format!("{} with a failed call", count(requests, "other"))),
+    };
+    let figures = percentiles.into_iter().flatten().chain(counted).chain(with_failed_call);
     document.summary([what].into_iter().chain(figures).chain(in_all(budgets)));
 }
 

@@ -2,6 +2,7 @@
 
 use crate::analysis::{BudgetRow, CauseRow, CauseTable, Finding, Section};
 use crate::results::figures::{count, whole_percent};
+use crate::results::finding::Basis;
 use crate::results::parts::{MOST_PARTS, parts};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::Table;
@@ -11,6 +12,9 @@ pub const BRIEF_ROWS: usize = 5;
 
 /// Follows the name of a step that is a fact, and no finding.
 const NO_REASON: &str = "the traces do not show why";
+
+/// Ends the headline of a finding in a log that names a wait, and no cause.
+pub const NOT_LOGGED: &str = ", and the log does not show why";
 
 /// Returns the table with at most `limit` causes. `components` are those of its budgets.
 pub fn table(
@@ -53,7 +57,14 @@ pub fn table(
     match (rest.first(), &causes.largest_unexplained) {
         (None, _) => {}
         (Some(row), _) if causes.section == Section::Logs => {
-            add(row, "the logs do not show why".to_owned())
+            add(row, "the logs do not show why".to_owned());
+            for wait in findings.iter().filter(|finding| is_unexplained_wait(finding)).take(limit) {
+                let ns = wait.impact.excess_ns;
+                let percent = (ns as f64 * 100.0 / causes.total.lost_ns.max(1) as f64).round();
+                let share = CauseRow { percent: percent as _, ..CauseRow::new(0, 0, ns) };
+                let fact = wait.headline.strip_suffix(NOT_LOGGED).unwrap_or(&wait.headline);
+                add(&share, format!("- {fact}; {}", count(wait.impact.affected, "request")));
+            }
         }
         // Without any cause, where the time went is all that there is to say.
         (Some(row), _) if named.is_empty() && row.lost_ns > 0 => {
@@ -87,6 +98,13 @@ pub fn table(
         add(&causes.total, "total".to_owned());
     }
     table
+}
+
+/// Whether a finding only says where logged requests waited. It is a part of the row without a cause.
+pub(super) fn is_unexplained_wait(finding: &Finding) -> bool {
+    finding.basis == Basis::LoggedRequests
+        && finding.tag().is_none()
+        && finding.impact.row.is_none()
 }
 
 /// Returns the clause for a row that has time of requests which other rows count.

@@ -29,8 +29,9 @@ pub fn blocks(document: &mut Document, all: &[&Finding], top: usize, has_table: 
 
 /// Lists at most `limit` findings, other than those in the table by cause.
 pub fn list(document: &mut Document, findings: &[&Finding], limit: usize, has_table: bool) {
-    let listed: Vec<_> =
-        findings.iter().filter(|finding| !has_table || finding.impact.row.is_none()).collect();
+    let has_row =
+        |finding: &Finding| finding.impact.row.is_some() || causes::is_unexplained_wait(finding);
+    let listed = Vec::from_iter(findings.iter().filter(|finding| !has_table || !has_row(finding)));
     if !listed.is_empty() {
         document.heading("other findings (--verbose for details):");
     }
@@ -96,9 +97,12 @@ pub(super) fn block(document: &mut Document, finding: &Finding, has_table: bool)
             document.item(remark);
         }
     }
-    if let Some((document, latencies)) = document.if_verbose().zip(finding.service().table.as_ref())
-    {
-        document.blank().table(table(latencies)).blank();
+    if let Some(latencies) = &finding.service().table {
+        if document.is_verbose() {
+            document.blank().table(table(latencies)).blank();
+        } else if finding.service().pattern.is_none_or(|pattern| !pattern.is_structural()) {
+            both_groups(document, latencies);
+        }
     }
 
     if let Some(id) = finding.examples.first() {
@@ -126,6 +130,16 @@ fn details(finding: &Finding) -> Vec<String> {
     parts.extend(finding.describe_counts().filter(|_| is_compared));
     parts.extend(when(finding).map(|_| count(finding.windows_ns.len(), "episode")));
     parts
+}
+
+/// Adds the counts and the medians of the two groups that were compared.
+fn both_groups(document: &mut Document, latencies: &FindingTable) {
+    let Some((_, groups)) = latencies.rows.first() else { return };
+    let [reference, target] = [0, 1].map(|side| {
+        let (calls, p50) = (count(groups[side].count, "call"), duration(groups[side].p50_ns));
+        format!("{}: {calls}, p50 {p50}", latencies.columns[side])
+    });
+    document.item(format!("{target}; {reference}"));
 }
 
 fn table(latencies: &FindingTable) -> Table {

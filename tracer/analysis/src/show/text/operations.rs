@@ -72,24 +72,18 @@ fn columns(budget: &Budget, is_verbose: bool) -> (Vec<Column>, Vec<Column>) {
     }
 }
 
-/// Returns the operations with the largest sum of their shares of the time, of the slow requests and of
-/// the failed ones. By time alone, an operation that fails at once would have no row. They are sorted by time.
+/// Returns the operations with the most slow and failed requests, and then those with the most time. By time
+/// alone, long polls would lead, and an operation that fails at once would have no row.
 fn most_notable(budget: &Budget, limit: usize) -> Vec<&OperationLatency> {
-    let share = |part: u64, whole: u64| part as f64 / whole.max(1) as f64;
-    let weight = |row: &OperationLatency| {
-        share(row.time_ns, budget.time_ns)
-            + share(row.slow.unwrap_or(0), budget.slow)
-            + share(row.failed, budget.failed)
-    };
-
     let mut rows = Vec::from_iter(&budget.operations);
-    rows.sort_by(|a, b| weight(b).total_cmp(&weight(a)));
+    rows.sort_by_key(|row| {
+        Reverse((row.slow.unwrap_or(0).saturating_add(row.failed), row.time_ns))
+    });
 
     // The row for the others would take the line of a single one.
     if rows.len() > limit.saturating_add(1) {
         rows.truncate(limit);
     }
-    rows.sort_by_key(|row| Reverse(row.time_ns));
     rows
 }
 

@@ -299,7 +299,8 @@ impl Logs {
     pub(crate) fn leader_of(&self, request: &Attribution) -> Option<&NodeName> {
         let node = self.node(&request.facts.logged.as_ref()?.node)?;
         let elected = self.leader_at(node, request.start_ns).and_then(|id| self.member(id));
-        Some(&elected.or_else(|| only_heartbeat_sender(self).filter(|_| node.runs_etcd()))?.name)
+        let sender = || only_heartbeat_sender(self, request.start_ns).filter(|_| node.runs_etcd());
+        Some(&elected.or_else(sender)?.name)
     }
 
     /// Returns a warning for each part of the input that exceeds a limit.

@@ -10,6 +10,7 @@ use raftlens_analysis::internal::results::evidence::Evidence;
 use raftlens_analysis::internal::results::logs::{Diagnosis, DiagnosisKind};
 use raftlens_analysis::internal::results::measured::MeasuredIncident;
 use raftlens_analysis::internal::results::place::Place;
+use raftlens_analysis::internal::show::text::causes::NOT_LOGGED;
 
 use super::evidence_kind::EvidenceKind;
 use super::tables;
@@ -155,7 +156,7 @@ impl DiagnosisExt for Diagnosis {
     }
 
     fn not_shown(wait: Cause, fact: &str) -> Self {
-        Diagnosis::of_fact(wait, format!("{fact}, and the log does not show why"))
+        Diagnosis::of_fact(wait, format!("{fact}{NOT_LOGGED}"))
     }
 
     fn of_fact(wait: Cause, fact: String) -> Self {

@@ -50,11 +50,15 @@ pub(crate) struct CauseTotals {
 
 /// A cause, the number of its finding in the metrics if it is from there, and the store if only a wait
 /// is shown. What a cause explains is never counted with what merely waited in the same place.
-pub(super) type CauseKey = (Cause, Option<usize>, Option<ArcStr>);
+pub(super) type CauseKey = (Cause, Option<usize>, Option<ArcStr>, Option<WaitState>);
 
 pub(super) fn key_of(diagnosis: &Diagnosis, store: &ArcStr) -> CauseKey {
     let finding = diagnosis.incident.as_ref().map(|incident| incident.finding);
-    (diagnosis.id.counted_as(), finding, diagnosis.is_not_shown().then(|| store.clone()))
+    let store = diagnosis.is_not_shown().then(|| store.clone());
+
+    // Without a cause, a headline names the wait, which must be that of all its requests.
+    let wait = diagnosis.longest_wait.filter(|_| diagnosis.id == Cause::Unknown);
+    (diagnosis.id.counted_as(), finding, store, wait.map(|(state, _)| state))
 }
 
 /// The slow requests of a log.

@@ -104,7 +104,9 @@ pub(super) fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) ->
     let unknown = NodeLog::default();
     let node = logs.node(&logged.node).unwrap_or(&unknown);
     let leader_id = logs.leader_at(node, request.start_ns).map(|id| &**id);
-    let leader = leader_id.and_then(|id| logs.member(id)).or_else(|| only_heartbeat_sender(logs));
+    let leader = leader_id
+        .and_then(|id| logs.member(id))
+        .or_else(|| only_heartbeat_sender(logs, request.start_ns));
     let window = Window::new(request.start_ns, request.duration_ns);
     let case = VerdictCase {
         request,
@@ -121,10 +123,17 @@ pub(super) fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) ->
     Diagnosis { rejected: case.rejected.into_inner(), ..diagnosis }
 }
 
-/// Returns the only node that logged late heartbeats, which must have been the leader.
-pub(super) fn only_heartbeat_sender(logs: &Logs) -> Option<&NodeLog> {
+/// Returns the only node that logged late heartbeats. It must have been the leader at `at_ns`, unless it
+/// has logged an election since the last of them.
+pub(super) fn only_heartbeat_sender(logs: &Logs, at_ns: u64) -> Option<&NodeLog> {
     let mut senders = logs.with(NodeEvent::LateHeartbeat);
-    senders.next().filter(|_| senders.next().is_none())
+    let sender = senders.next().filter(|_| senders.next().is_none())?;
+
+    let Some(election) = sender.events(NodeEvent::NewLeader).highest_term_by(at_ns) else {
+        return Some(sender);
+    };
+    let mut heartbeats = sender.all(NodeEvent::LateHeartbeat).iter();
+    heartbeats.any(|heartbeat| heartbeat.end_ns >= election.end_ns).then_some(sender)
 }
 
 impl VerdictCase<'_> {

@@ -1,14 +1,13 @@
 //! A candidate finding, and the checks of size and novelty that all kinds of candidate share.
 
-use std::borrow::Cow;
-
 use raftlens_analysis::internal::results::confidence::Confidence;
 use raftlens_analysis::internal::results::finding::{Pattern, Window};
 use raftlens_analysis::internal::tuning::TUNING;
 
 use super::effect::{Claim, Effect, Rate};
+use super::periods::Periods;
 use crate::extract::dataset::Dataset;
-use crate::extract::series::{AllSeries, ComponentKey, Observation, Series};
+use crate::extract::series::{AllSeries, ComponentKey, Observation};
 use crate::select::attributes::{Condition, Split, Splitter};
 
 /// The comparison that produced a candidate.
@@ -22,39 +21,31 @@ pub(crate) enum Basis {
     Regression,
     /// Most services in two periods.
     Global,
-    /// An operation that makes up more of the traffic; calls per request before and after.
-    Mix([f64; 2]),
     /// An operation that is called more often; calls per request before and after.
     MoreCalls([f64; 2]),
-    /// Spans that end without calling these operations.
-    MissingCalls(Vec<u32>),
-    /// Requests that make a call against those of the same operation that do not.
-    ExtraCall,
-    /// Calls that overlap less; the median time that this adds to their parent, in nanoseconds.
-    LostParallelism(f64),
     /// Failures, without a comparison.
     Failures,
     /// A second mode of durations.
     Outliers,
     /// Requests above the user's threshold against the others.
     Threshold,
-    /// The component with much of the excess time of slow requests.
-    Excess,
     /// A wait that takes most of the time of most requests that have the operation.
     DominantWait,
 }
 
-/// The service that a regression comes from.
+/// The service that a change comes from.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Blame {
-    /// The service; or the caller and the callee, if one edge is all there is.
+pub(crate) struct Suspects {
+    /// The service; or the caller and the callee, if one edge is all there is. Empty if all are slower.
     pub(crate) services: Vec<String>,
-    /// Excess self time, and excess transit time of incoming and of outgoing calls, in nanoseconds.
-    pub(crate) own_ns: f64,
-    pub(crate) inbound_ns: f64,
-    pub(crate) outbound_ns: f64,
-    /// Requests per second in the reference and the target period, if the load rose.
-    pub(crate) load: Option<[f64; 2]>,
+    /// Whether the calls from it lost more time in transit than those to it.
+    pub(crate) is_caller: bool,
+}
+
+impl Suspects {
+    pub(crate) fn service(name: &str) -> Suspects {
+        Suspects { services: vec![name.to_owned()], is_caller: false }
+    }
 }
 
 /// A finding before it is merged and rendered.
@@ -81,8 +72,9 @@ pub(crate) struct Candidate {
     /// The pattern, and the operation that it is about.
     pub(crate) pattern: Option<(Pattern, u32)>,
     pub(crate) window: Option<Window>,
-    pub(crate) blame: Option<Blame>,
-    /// The fraction of calls that fail or end early, in the reference and in the target.
+    /// Set for a change over time.
+    pub(crate) suspects: Option<Suspects>,
+    /// The fraction of calls that fail, in the reference and in the target.
     pub(crate) rates: Option<[f64; 2]>,
     /// The number of failures, in multiples of the mean request duration that they are ranked as.
     pub(crate) failure_cost: f64,
@@ -104,7 +96,7 @@ impl Candidate {
             more_values: Vec::new(),
             pattern: None,
             window: None,
-            blame: None,
+            suspects: None,
             rates: None,
             failure_cost: 0.0,
         }
@@ -130,25 +122,20 @@ impl Candidate {
         Candidate { confidence, effects, ..Candidate::new(basis, key, claims, excess_ns) }
     }
 
-    /// Builds a candidate from calls that failed or ended early. Each costs its time, which is all
-    /// that a handled error costs. A failed request adds the rank of a failure, and one that ended
-    /// early that of one request.
-    pub(crate) fn from_outcomes(
+    /// Builds a candidate from calls that failed. Each costs its time, which is all that a handled error
+    /// costs. A failed request adds the rank of a failure.
+    pub(crate) fn from_failures(
         basis: Basis,
         data: &Dataset,
         key: ComponentKey,
         calls: &[(u32, u32)],
     ) -> Self {
-        let mut candidate = Candidate::new(basis.clone(), key, Vec::new(), 0.0);
+        let mut candidate = Candidate::new(basis, key, Vec::new(), 0.0);
         for of_row in calls.chunk_by(|a, b| a.0 == b.0) {
             let row = data.row(of_row[0].0);
-            let cost = match basis {
-                Basis::MissingCalls(_) if !row.has_failed => 1.0,
-                Basis::MissingCalls(_) => TUNING.failure_cost,
-                _ if of_row.iter().any(|(_, call)| row.is_fatal(*call)) => TUNING.failure_cost,
-                _ => 0.0,
-            };
-            candidate.failure_cost += row.weight * cost;
+            if of_row.iter().any(|(_, call)| row.is_fatal(*call)) {
+                candidate.failure_cost += row.weight * TUNING.failure_cost;
+            }
             for call in of_row.iter().flat_map(|(_, call)| row.subtree(*call)) {
                 let ns = row.call(call).map_or(0, |call| call.path_ns).max(1) as f64;
                 candidate.claims.push(Claim { row: of_row[0].0, call, ns });
@@ -166,7 +153,7 @@ impl Candidate {
         })
     }
 
-    /// Whether it is about failures or missing calls.
+    /// Whether it is about failures.
     pub(crate) fn is_outcome(&self) -> bool {
         self.rates.is_some()
     }
@@ -204,41 +191,6 @@ impl Candidate {
         let is_enough = rows.iter().filter(|excess| excess.1 > 0.0).count() >= TUNING.min_requests
             && self.excess_ns >= requests * TUNING.min_excess_ns;
         if is_enough { self.excess_ns / normal_ns } else { 0.0 }
-    }
-}
-
-/// The target and the reference period of a comparison over time.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) enum Periods {
-    /// The input against its baseline.
-    Baseline,
-    /// A window of the input against the rest of it.
-    Window(Window),
-}
-
-impl Periods {
-    /// Returns 0 for a row of the target, 1 for one of the reference, and `None` for others.
-    pub(crate) fn side(self, data: &Dataset, row: u32) -> Option<usize> {
-        let is_baseline = data.baseline().contains(&(row as usize));
-        match self {
-            Periods::Baseline => Some(usize::from(is_baseline)),
-            Periods::Window(_) if is_baseline => None,
-            Periods::Window(window) => Some(usize::from(!window.contains(data.row(row).start_ns))),
-        }
-    }
-
-    /// Returns the target's and the reference's observations.
-    pub(crate) fn split<'a>(
-        self,
-        data: &Dataset,
-        series: &'a Series,
-    ) -> [Cow<'a, [Observation]>; 2] {
-        if self == Periods::Baseline {
-            return [series.current(), series.baseline()].map(Cow::Borrowed);
-        }
-        let groups: (Vec<_>, Vec<_>) =
-            series.current().iter().partition(|call| self.side(data, call.row) == Some(0));
-        [groups.0, groups.1].map(Cow::Owned)
     }
 }
 
@@ -298,7 +250,9 @@ impl Context<'_> {
         self.is_large(candidate)
             && self.series.get(effect.key).is_some_and(|series| {
                 let target = match candidate.window {
-                    Some(window) => Periods::Window(window).split(self.data, series)[0].to_vec(),
+                    Some(window) => {
+                        Periods::Window(window, &[]).split(self.data, series)[0].to_vec()
+                    }
                     None => series.current().to_vec(),
                 };
                 // A few calls are enough if they are far beyond anything in the baseline.

@@ -59,6 +59,11 @@ impl Effect {
         self.excess_ns.max(0.0) * self.consistency()
     }
 
+    /// Whether the target is slower by enough, and in enough of its calls.
+    pub(crate) fn has_regressed(&self) -> bool {
+        self.ratio() >= TUNING.regression_ratio && self.consistent_ns() > 0.0
+    }
+
     pub(crate) fn z_score(&self) -> f64 {
         z_score(self.ln_p_value)
     }
@@ -185,11 +190,6 @@ impl Rate {
         self.with += weight * with;
         self.all += weight;
         self.squares += weight * weight;
-    }
-
-    /// Builds a rate from totals of requests that each have the same weight.
-    pub(crate) fn from_totals(with: f64, all: f64, weight: f64) -> Rate {
-        Rate { with, all, squares: all * weight }
     }
 
     /// Returns the mean over requests of the fraction of their observations with a property.

@@ -14,8 +14,7 @@ use raftlens_analysis::internal::tuning::TUNING;
 
 use super::candidate::{Basis, Candidate, Context};
 use super::effect::{Claim, Effect};
-use super::within::is_of_whole_requests;
-use crate::extract::series::ComponentKey;
+use super::subsets::is_of_whole_requests;
 
 /// Most findings that are reported.
 const FINDINGS_MAX: usize = 8;
@@ -26,14 +25,12 @@ const MIN_SPECIFIC_RATIO: f64 = 0.1;
 pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate> {
     all.retain_mut(|candidate| restrict_to_slow_requests(cx, candidate));
     let stage = |candidate: &Candidate| match candidate.basis {
-        Basis::Global | Basis::Attribute | Basis::Outliers if is_of_whole_requests(candidate) => 4,
+        Basis::Global | Basis::Attribute if is_of_whole_requests(candidate) => 3,
         // A limit explains waits that other candidates only locate or mistake for an N+1.
         Basis::Pattern if candidate.is_limit() => -1,
         Basis::Outliers | Basis::Failures => 1,
         Basis::DominantWait => 2,
-        Basis::ExtraCall => 3,
-        Basis::Excess => 5,
-        Basis::Threshold => 6,
+        Basis::Threshold => 4,
         _ => 0,
     };
     let by_impact = |a: &Candidate, b: &Candidate| cx.impact_ns(b).total_cmp(&cx.impact_ns(a));
@@ -73,12 +70,6 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
             Some(owner) if is_facet(owner) => merged[owner].absorb(cx, candidate),
             // Failures are never dropped for lying within slow calls.
             Some(owner) if !candidate.is_outcome() || merged[owner].is_outcome() => {}
-            // A span that ends early has no time to explain, so it takes none from others.
-            _ if matches!(candidate.basis, Basis::MissingCalls(_)) => merged.push(candidate),
-            // Bare accounting adds nothing to a finding about the same component.
-            _ if candidate.basis == Basis::Excess
-                && merged.iter().any(|other| other.key == candidate.key && !other.is_outcome()) => {
-            }
             _ => {
                 for claim in claims() {
                     owners
@@ -89,12 +80,11 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
             }
         }
     }
-    drop_restated_slowdown(&mut merged);
 
     // Against a baseline, tails differ by chance and as a side effect, so bare outliers do not lead.
     let only_describes = |candidate: &Candidate| match candidate.basis {
         Basis::Outliers | Basis::DominantWait => cx.data.has_baseline(),
-        Basis::Excess | Basis::Threshold => true,
+        Basis::Threshold => true,
         _ => false,
     };
     let rank = |candidate: &Candidate| (class(candidate), only_describes(candidate));
@@ -102,25 +92,6 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
     put_specific_first(cx, &mut merged);
     merged.truncate(FINDINGS_MAX);
     merged
-}
-
-/// Removes the slow requests of a period in which everything is slower. They are the same finding, and
-/// would blame whichever component happens to be the largest.
-fn drop_restated_slowdown(merged: &mut Vec<Candidate>) {
-    let is_general = |candidate: &&Candidate| {
-        candidate.basis == Basis::Global && candidate.confidence >= Confidence::Likely
-    };
-    let Some(window) = merged.iter().find(is_general).and_then(|general| general.window) else {
-        return;
-    };
-
-    merged.retain(|candidate| {
-        let is_of_requests =
-            candidate.effects.first().is_some_and(|effect| effect.key == ComponentKey::REQUEST);
-        let is_bare =
-            candidate.basis == Basis::Outliers && candidate.split.is_none() && is_of_requests;
-        !(is_bare && candidate.window.is_some_and(|own| window.contains(own.since_ns)))
-    });
 }
 
 /// Moves "everything is slower" and bare transit time, which only say that time is unexplained, behind
@@ -211,38 +182,21 @@ impl Candidate {
 
     /// Whether it says where something changed, but not why: no more than slower transit says.
     fn only_locates(&self) -> bool {
-        matches!(self.basis, Basis::MissingCalls(_))
-            || self.is_bare() && self.basis == Basis::Regression
+        self.is_bare() && self.basis == Basis::Regression
     }
 
     fn names_a_fix(&self) -> bool {
-        let only_describes = matches!(self.basis, Basis::Excess | Basis::Threshold | Basis::Mix(_));
-        !self.is_unexplained() && !only_describes && self.confidence >= Confidence::Likely
+        !self.is_unexplained()
+            && self.basis != Basis::Threshold
+            && self.confidence >= Confidence::Likely
     }
 
     fn is_limit(&self) -> bool {
         self.pattern.is_some_and(|(pattern, _)| pattern == Pattern::ConcurrencyLimit)
     }
 
-    fn is_lost_parallelism(&self) -> bool {
-        matches!(self.basis, Basis::LostParallelism(_))
-    }
-
-    fn is_n_plus_one(&self) -> bool {
-        self.pattern.is_some_and(|(pattern, _)| pattern == Pattern::RepeatedCalls)
-    }
-
     /// Adds the facets of a candidate about the same time.
-    fn absorb(&mut self, cx: &Context<'_>, mut other: Candidate) {
-        // Calls that used to overlap are no N+1, although they now look like one: their number is
-        // unchanged, and a batch API would not undo the change.
-        if self.is_n_plus_one() && other.is_lost_parallelism() {
-            std::mem::swap(self, &mut other);
-        }
-        if self.is_lost_parallelism() && other.is_n_plus_one() {
-            other.pattern = None;
-        }
-
+    fn absorb(&mut self, cx: &Context<'_>, other: Candidate) {
         if self.split.is_none() && other.split.is_some() && other.confidence >= Confidence::Likely {
             (self.split, self.more_values) = (other.split, other.more_values);
             if self.rates.is_some() && other.rates.is_some() {
@@ -264,8 +218,8 @@ impl Candidate {
         if self.is_limit() && other.window.is_some_and(is_ramp_up) {
             return;
         }
-        self.window = self.window.or(other.window.filter(|_| other.blame.is_some()));
-        self.blame = self.blame.take().or(other.blame);
+        self.window = self.window.or(other.window.filter(|_| other.suspects.is_some()));
+        self.suspects = self.suspects.take().or(other.suspects);
         if self.effects.is_empty()
             && other.effects.first().is_some_and(|effect| effect.key == other.key)
         {

@@ -5,8 +5,9 @@
 
 use raftlens_analysis::internal::tuning::TUNING;
 
-use super::candidate::{Basis, Candidate, Context};
+use super::candidate::{Candidate, Context};
 use super::effect::Rate;
+use crate::extract::row::Call;
 use crate::extract::series::{Observation, Series};
 
 /// Whether the baseline has the slow or failed calls of a candidate at a similar rate.
@@ -26,7 +27,7 @@ pub(super) fn rates(cx: &Context<'_>, candidate: &Candidate) -> Option<[Rate; 2]
     let of = |series: &Series, has: &dyn Fn(&Observation) -> bool| {
         [series.current(), series.baseline()].map(|calls| Rate::new(calls, has))
     };
-    if candidate.is_outcome() && !matches!(candidate.basis, Basis::MissingCalls(_)) {
+    if candidate.is_outcome() {
         let series = cx.series.failures.iter().find(|series| series.key == candidate.key)?;
         return Some(of(series, &|call| call.score > 0.0));
     }
@@ -37,13 +38,8 @@ pub(super) fn rates(cx: &Context<'_>, candidate: &Candidate) -> Option<[Rate; 2]
     let mut rates = [Rate::default(); 2];
     for (at, row) in cx.data.rows.iter().enumerate() {
         let own = row.calls.iter().filter(|call| call.operation == candidate.key.operation);
-        let calls = own.filter(|call| match &candidate.basis {
-            Basis::MissingCalls(missing) => {
-                !row.children(call).iter().any(|child| missing.contains(&child.operation))
-            }
-            _ => true,
-        });
-        rates[usize::from(cx.data.baseline().contains(&at))].add(row.weight, calls.count() as f64);
+        let calls: u64 = own.map(Call::count).sum();
+        rates[usize::from(cx.data.baseline().contains(&at))].add(row.weight, calls as f64);
     }
     Some(rates)
 }

@@ -80,7 +80,6 @@ fn candidate(
         && excess_ns >= (callers_ns - excess_ns) * TUNING.dominant_ratio
         && median_ns >= TUNING.min_dominant_wait_ns as f64;
     if !pattern.is_structural() && !is_dominant
-        || pattern == Pattern::CallsInSequence && !runs_in_parallel_elsewhere(cx, &labels)
         || matches!(&longest.detail, Detail::Stall(stall, _) if !stall.has_backlogs && is_shared_wait(cx, &labels))
     {
         return None;
@@ -133,7 +132,7 @@ fn rates(
     all: &[Labelled<'_>],
 ) -> [Rate; 2] {
     let size = |label: &Label| match pattern {
-        Pattern::RepeatedCalls | Pattern::CallsInSequence => label.count as f64,
+        Pattern::RepeatedCalls => label.count as f64,
         _ => label.ns as f64,
     };
     let least =
@@ -185,8 +184,7 @@ fn claims(at: u32, row: &Row, label: &Label) -> Vec<Claim> {
                 row.call(*sibling).is_some_and(|other| is_same(other) && other.has_failed)
             })
             .collect(),
-        Pattern::CallsInSequence => labelled.children.clone().collect(),
-        Pattern::FirstCall | Pattern::OneSlowOfMany => vec![label.call],
+        Pattern::OneSlowOfMany => vec![label.call],
         _ => return vec![Claim { row: at, call: label.call, ns: label.ns as f64 }],
     };
     // Loop overhead and backoff are the parent's self time.
@@ -196,39 +194,6 @@ fn claims(at: u32, row: &Row, label: &Label) -> Vec<Claim> {
     calls
         .filter_map(|call| Some(Claim { row: at, call, ns: row.call(call)?.path_ns as f64 }))
         .collect()
-}
-
-/// Whether other spans of the operation make the same calls concurrently, which shows that the calls
-/// do not depend on each other.
-fn runs_in_parallel_elsewhere(cx: &Context<'_>, labels: &[Labelled<'_>]) -> bool {
-    let operations = |row: &Row, call: &Call| {
-        let mut all: Vec<u32> = row.children(call).iter().map(|child| child.operation).collect();
-        all.sort_unstable();
-        all
-    };
-    let Some((row, label)) = labels.first().map(|(at, label)| (cx.data.row(*at), label)) else {
-        return false;
-    };
-    let Some(example) = row.call(label.call) else { return false };
-    let Some(series) = cx.series.get(ComponentKey::new(row, example)) else { return false };
-    let wanted = operations(row, example);
-    let concurrency = |row: &Row, call: &Call| {
-        let total_ns: f64 = row.children(call).iter().map(|child| child.duration_ns as f64).sum();
-        total_ns / call.duration_ns.saturating_sub(call.self_ns).max(1) as f64
-    };
-    let labelled = labels.iter().filter_map(|(at, label)| {
-        let row = cx.data.row(*at);
-        Some((concurrency(row, row.call(label.call)?), 1.0))
-    });
-    let least =
-        labelled.collect::<Distribution>().quantile(TUNING.winsor_quantile) * TUNING.split_ratio;
-    let parallel = series.observations.iter().filter(|observation| {
-        let row = cx.data.row(observation.row);
-        row.call(observation.call)
-            .is_some_and(|call| concurrency(row, call) >= least && operations(row, call) == wanted)
-    });
-    parallel.count() as f64
-        >= (labels.len() as f64 * TUNING.parallel_share).max(TUNING.min_requests as f64)
 }
 
 /// Whether a process was only idle because all its requests waited in one span. A pause stops requests

@@ -3,9 +3,8 @@
 //!
 //! | file | patterns | needs |
 //! |---|---|---|
-//! | `siblings.rs` | N+1, retries, straggler, sequential calls | one request |
-//! | `waits.rs` | transit time, queue wait, gap before the first query | one request |
-//! | `first_calls.rs` | first call between two processes | the sample |
+//! | `siblings.rs` | N+1, retries, straggler | one request |
+//! | `waits.rs` | queue wait, gap before the first query | one request |
 //! | `stalls.rs`, `backlogs.rs` | pause of a process or backend | all requests |
 //! | `locks.rs` | lock wait and its holder | all requests |
 //! | `limits/` | concurrency limit: a mutex, a pool, a single thread | all requests |
@@ -14,7 +13,6 @@
 //! Delayed ACKs and gaps between log events are labelled when a row is extracted.
 
 mod backlogs;
-pub(super) mod first_calls;
 pub(super) mod holders;
 pub(super) mod limits;
 pub(super) mod locks;

@@ -1,5 +1,4 @@
-//! Detects patterns among the children of one span: N+1, retries, stragglers, and different calls in
-//! sequence.
+//! Detects patterns among the children of one span: N+1, retries and stragglers.
 
 use raftlens_analysis::internal::results::finding::Pattern;
 use raftlens_analysis::internal::stats::periods::ends_before;
@@ -18,13 +17,12 @@ pub(super) struct Siblings;
 impl Detector for Siblings {
     fn detect(&self, row: &Row, labels: &mut Vec<Label>) {
         let mut children: Vec<Child<'_>> = Vec::new();
-        for (at, parent) in row.calls.iter().enumerate() {
+        for parent in &row.calls {
             if parent.children.len() < 2 || parent.subtree_ns == 0 {
                 continue;
             }
             children.clear();
             children.extend((parent.children.start as usize..).zip(row.children(parent)));
-            labels.extend(sequence(row, at, &children));
             // Stable, so that the calls of one operation stay in order.
             children.sort_by_key(|(_, call)| call.operation);
             for calls in children.chunk_by(|a, b| a.1.operation == b.1.operation) {
@@ -80,9 +78,19 @@ fn repeats(row: &Row, calls: &[Child<'_>]) -> Option<Label> {
     let label = Label { count, peers_ns, ..Label::new(Pattern::RepeatedCalls, *last_at, total_ns) };
 
     // A loop within one process has no round trips that a batch would save.
-    let process = row.call(first.parent)?.process;
-    let is_remote = calls.iter().any(|(_, call)| call.leaves_process || call.process != process);
+    let is_remote = calls.iter().any(|(_, call)| call.leaves_process) && has_one_callee(row, calls);
     (is_remote && sequential >= TUNING.min_repeats && retries * 2 < calls.len()).then_some(label)
+}
+
+/// Whether most calls that reached a server called the same operation there. A client may give one span name
+/// to all its calls.
+fn has_one_callee(row: &Row, calls: &[Child<'_>]) -> bool {
+    let servers = calls.iter().filter_map(|(_, call)| row.call(call.callee));
+    let mut operations = Vec::from_iter(servers.map(|server| server.operation));
+    operations.sort_unstable();
+
+    let most = operations.chunk_by(|a, b| a == b).map(<[u32]>::len).max().unwrap_or(0);
+    most >= operations.len().min(TUNING.min_repeats)
 }
 
 /// Labels the time for which only the last of many parallel calls was still running.
@@ -99,30 +107,6 @@ fn straggler(row: &Row, calls: &[Child<'_>]) -> Option<Label> {
         && ns >= row.least_label_ns();
     let count = calls.len() as u64;
     is_straggler.then(|| Label { count, peers_ns, ..Label::new(Pattern::OneSlowOfMany, *at, ns) })
-}
-
-/// Labels three or more long calls of different operations that do not overlap. Running them in
-/// parallel would save all but the longest.
-fn sequence(row: &Row, parent: usize, children: &[Child<'_>]) -> Option<Label> {
-    let is_long = |(_, call): &&Child<'_>| call.subtree_ns >= row.least_label_ns() / 2;
-    // Steps that outlive their parent are no calls of it.
-    children
-        .iter()
-        .filter(is_long)
-        .nth(2)
-        .filter(|(_, call)| call.start_ns < row.calls[parent].end_ns())?;
-    let long: Vec<Child<'_>> = children.iter().filter(is_long).copied().collect();
-    let mut operations: Vec<u32> = long.iter().map(|(_, call)| call.operation).collect();
-    operations.sort_unstable();
-    operations.dedup();
-    let times = || long.iter().map(|(_, call)| call.subtree_ns);
-    let (count, peers_ns) = (long.len() as u64, times().max()?);
-    let ns = times().sum::<u64>() - peers_ns;
-    (operations.len() == long.len() && long.windows(2).all(is_sequential)).then(|| Label {
-        count,
-        peers_ns,
-        ..Label::new(Pattern::CallsInSequence, parent, ns)
-    })
 }
 
 /// Whether the second of two calls started after the first ended, allowing for rounded times.

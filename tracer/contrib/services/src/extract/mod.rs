@@ -12,3 +12,4 @@ pub(crate) mod sample;
 pub(crate) mod series;
 pub(crate) mod statements;
 pub(crate) mod targets;
+mod truncate;

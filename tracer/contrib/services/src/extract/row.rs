@@ -18,9 +18,6 @@ use super::busy_time::SelfTime;
 use super::delayed_ack::{DELAY_NS, is_delayed};
 use super::statements::is_sql;
 
-/// Most calls that a sampled row keeps: those with the most critical-path time. Detectors see all.
-pub(super) const CALLS_MAX: usize = 4_096;
-
 /// A span that is on its thread for less than this percentage of its time mostly waits.
 const IDLE_PERCENT: u8 = 50;
 
@@ -33,7 +30,7 @@ pub(crate) struct Call {
     pub(crate) part: ComponentPart,
     pub(crate) kind: SpanKind,
     pub(crate) has_failed: bool,
-    /// Whether a descendant failed.
+    /// Whether a descendant failed, and no later attempt of that call succeeded.
     has_failed_below: bool,
     /// Whether its self time was busy or idle, if it is recorded and a notable part of the request.
     pub(crate) self_time: Option<SelfTime>,
@@ -49,7 +46,7 @@ pub(crate) struct Call {
     /// An index into [`Row::processes`].
     pub(crate) process: u32,
     /// A range of [`Row::ids`].
-    attributes: Range<u32>,
+    pub(super) attributes: Range<u32>,
     pub(crate) start_ns: u64,
     pub(crate) duration_ns: u64,
     /// The component's time: the duration without that of the children.
@@ -60,6 +57,9 @@ pub(crate) struct Call {
     pub(crate) off_path_ns: u64,
     /// Critical-path time including all descendants.
     pub(crate) subtree_ns: u64,
+    /// The number of like calls that its row left out, and their critical-path time in nanoseconds.
+    pub(crate) omitted: u32,
+    pub(crate) omitted_ns: u64,
 }
 
 impl Call {
@@ -68,9 +68,14 @@ impl Call {
         self.part != ComponentPart::Queue
     }
 
-    /// Whether it failed although none of its descendants did.
+    /// Whether it failed although all its descendants succeeded, at least in a later attempt.
     pub(crate) fn is_failure_origin(&self) -> bool {
         self.has_failed && !self.has_failed_below
+    }
+
+    /// Returns the number of calls that it stands for.
+    pub(crate) fn count(&self) -> u64 {
+        1 + u64::from(self.omitted)
     }
 
     pub(crate) fn end_ns(&self) -> u64 {
@@ -254,6 +259,8 @@ impl Row {
                 path_ns: node.own_ns,
                 off_path_ns: 0,
                 subtree_ns: node.path_ns,
+                omitted: 0,
+                omitted_ns: 0,
             };
             row.calls.push(call);
             if node.own_ns >= row.least_label_ns()
@@ -273,15 +280,14 @@ impl Row {
                 row.labels.push(Label { detail: Detail::Gap(Box::new(gap)), ..label });
             }
         }
-        for at in (0..row.calls.len()).rev() {
-            row.set_self_time(at);
-            let Call { parent, has_failed, has_failed_below, leaves_process, process, .. } =
-                row.calls[at];
-            if let Some(parent) = row.calls.get_mut(parent as usize) {
-                parent.has_failed_below |= has_failed || has_failed_below;
-                parent.leaves_process |= leaves_process || process != parent.process;
-            }
+        // A parent that was inferred from the times is no call from one process to another.
+        for (at, node) in request.spans.iter().enumerate() {
+            let process = row.calls[at].process;
+            let is_remote = row.call(node.parent).is_some_and(|parent| parent.process != process);
+            row.calls[at].leaves_process |= is_remote && !assembly.has_inferred_parent(node.span);
         }
+        row.add_up();
+
         for wait in &request.waits {
             if let Some((waiter, work)) = request.place(wait.waiter).zip(request.place(wait.work)) {
                 row.add_inferred_wait(waiter, work, &wait.time_ns);
@@ -375,7 +381,7 @@ impl Row {
         self.ids.get(range.start as usize..range.end as usize).unwrap_or_default()
     }
 
-    fn push_ids(&mut self, ids: &[u32]) -> Range<u32> {
+    pub(super) fn push_ids(&mut self, ids: &[u32]) -> Range<u32> {
         let first = self.ids.len() as u32;
         self.ids.extend_from_slice(ids);
         first..self.ids.len() as u32
@@ -393,6 +399,32 @@ impl Row {
         let ids = self.push_ids(known.map_or(&[], |(ids, _)| ids));
         self.processes.push((fingerprint, ids));
         self.processes.len() as u32 - 1
+    }
+
+    /// Sets the self time of each call, and tells it of the failures and the remote calls below it.
+    fn add_up(&mut self) {
+        // The latest start of a successful call, by parent and operation.
+        let mut successes: BTreeMap<(u32, u32), u64> = BTreeMap::new();
+        let has_failures = self.calls.iter().any(|call| call.has_failed);
+
+        // Children come after their parent, in order of their start.
+        for at in (0..self.calls.len()).rev() {
+            self.set_self_time(at);
+            let call = &self.calls[at];
+            let key = (call.parent, call.operation);
+            if has_failures && !call.has_failed {
+                successes.entry(key).or_insert(call.start_ns);
+            }
+
+            let is_recovered = successes.get(&key).is_some_and(|ns| *ns >= call.end_ns())
+                && (call.has_failed || call.duration_ns > 0);
+            let has_failure = (call.has_failed || call.has_failed_below) && !is_recovered;
+            let leaves_process = call.leaves_process;
+            if let Some(parent) = self.calls.get_mut(key.0 as usize) {
+                parent.has_failed_below |= has_failure;
+                parent.leaves_process |= leaves_process;
+            }
+        }
     }
 
     fn set_self_time(&mut self, at: usize) {
@@ -459,50 +491,6 @@ impl Row {
             subtree_ns: ns - busy_ns,
             ..call
         });
-    }
-
-    /// Keeps at most [`CALLS_MAX`] calls, and their ancestors and labelled calls.
-    pub(crate) fn truncate(&mut self) {
-        if self.calls.len() <= CALLS_MAX {
-            return;
-        }
-        let mut ranked: Vec<usize> = (0..self.calls.len()).collect();
-        ranked.sort_by_key(|at| std::cmp::Reverse(self.calls[*at].subtree_ns));
-        self.labels.sort_by_key(|label| std::cmp::Reverse(label.ns));
-        self.labels.truncate(CALLS_MAX);
-        let mut is_kept = vec![false; self.calls.len()];
-        let labelled = self.labels.iter().map(|label| label.call as usize);
-        for mut at in ranked.into_iter().take(CALLS_MAX).chain(labelled) {
-            while is_kept.get_mut(at).is_some_and(|kept| !std::mem::replace(kept, true)) {
-                at = self.calls[at].parent as usize;
-            }
-        }
-        // The number of kept calls before each index is its new index.
-        let mut before = vec![0_u32];
-        before.extend(is_kept.iter().scan(0, |count, kept| {
-            *count += u32::from(*kept);
-            Some(*count)
-        }));
-        let moved = |at: u32| match is_kept.get(at as usize) {
-            Some(true) => before[at as usize],
-            _ => NONE,
-        };
-        self.labels.iter_mut().for_each(|label| label.call = moved(label.call));
-        let (calls, ids) = (std::mem::take(&mut self.calls), std::mem::take(&mut self.ids));
-        let slice = |range: &Range<u32>| &ids[range.start as usize..range.end as usize];
-        let mut processes = std::mem::take(&mut self.processes);
-        processes.iter_mut().for_each(|(_, range)| *range = self.push_ids(slice(range)));
-        self.processes = processes;
-        for (call, _) in calls.into_iter().zip(&is_kept).filter(|(_, kept)| **kept) {
-            let call = Call {
-                parent: moved(call.parent),
-                callee: moved(call.callee),
-                children: before[call.children.start as usize]..before[call.children.end as usize],
-                attributes: self.push_ids(slice(&call.attributes)),
-                ..call
-            };
-            self.calls.push(call);
-        }
     }
 }
 

@@ -11,7 +11,8 @@ use foldhash::fast::RandomState;
 use raftlens_analysis::internal::stats::span_hash;
 use raftlens_model::{SpanId, TraceId};
 
-use super::row::{CALLS_MAX, Row};
+use super::row::Row;
+use super::truncate::CALLS_MAX;
 
 /// The sample's budget in calls, of about 130 bytes each.
 const BUDGET: usize = 1 << 17;

@@ -16,9 +16,6 @@ use super::row::{Call, Row};
 /// to three quarters of the calls are slow.
 const NORMAL_QUANTILE: f64 = 0.25;
 
-/// The bits of a stratum below its root operation.
-const ROLE_BITS: u32 = 3;
-
 /// Identifies a component.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct ComponentKey {
@@ -45,7 +42,7 @@ impl ComponentKey {
 pub(crate) struct Observation {
     pub(crate) row: u32,
     pub(crate) call: u32,
-    /// The group of comparable calls: see [`stratum`].
+    /// The group of comparable calls: see [`Strata::of`].
     pub(crate) stratum: u32,
     pub(crate) weight: f64,
     /// The component's time, and the part of it on the critical path, in nanoseconds.
@@ -94,15 +91,23 @@ impl Series {
     }
 }
 
-/// Returns the stratum of a call: its root operation, and its role among spans of the same name. A
-/// client span, a server span and a wrapper around them often share one, and so do a span that does
-/// the work and one that forwards it. A client span without a child may only have lost it.
-fn stratum(row: &Row, call: &Call) -> u32 {
-    let is_nested = row.call(call.parent).is_some_and(|parent| parent.operation == call.operation);
-    let is_client = call.kind == SpanKind::Client;
-    let is_leaf = !is_client && call.children.is_empty();
-    let role = u32::from(is_leaf) << 2 | u32::from(is_nested) << 1 | u32::from(is_client);
-    row.root << ROLE_BITS | role
+/// Numbers the groups of comparable calls.
+#[derive(Default)]
+struct Strata(HashMap<[u32; 3], u32, RandomState>);
+
+impl Strata {
+    /// Returns the stratum of a call: its root operation, its caller, and its role among spans of the same
+    /// name. A client span and a server span often share one, and so do a span that does the work and one
+    /// that forwards it. A client span without a child may only have lost it.
+    fn of(&mut self, row: &Row, call: &Call) -> u32 {
+        let caller = row.call(call.parent).map_or(NONE, |parent| parent.operation);
+        let is_client = call.kind == SpanKind::Client;
+        let is_leaf = !is_client && call.children.is_empty();
+        let role = u32::from(is_leaf) << 1 | u32::from(is_client);
+
+        let next = self.0.len() as u32;
+        *self.0.entry([row.root, caller, role]).or_insert(next)
+    }
 }
 
 /// Returns the logarithm of the ratio of two durations in nanoseconds, above the noise floor.
@@ -145,12 +150,13 @@ impl AllSeries {
                 failures.entry(call.operation).or_default();
             }
         }
+        let mut strata = Strata::default();
         let mut requests = Vec::with_capacity(data.rows.len());
         for (index, row) in (0..).zip(&data.rows) {
             let observe = |call: u32, ns: u64, path_ns: u64| Observation {
                 row: index,
                 call,
-                stratum: row.root << ROLE_BITS,
+                stratum: row.root,
                 weight: row.weight,
                 ns: ns as f64,
                 path_ns: path_ns as f64,
@@ -163,7 +169,7 @@ impl AllSeries {
                 components
                     .entry(key)
                     .or_default()
-                    .push(Observation { stratum: stratum(row, call), ..time });
+                    .push(Observation { stratum: strata.of(row, call), ..time });
                 if let Some(outcomes) = failures.get_mut(&call.operation)
                     && call.part != ComponentPart::Queue
                     && call.has_failed == call.is_failure_origin()

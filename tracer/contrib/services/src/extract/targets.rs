@@ -10,8 +10,9 @@ use raftlens_analysis::internal::prepare::attributes::AttributeIds;
 use raftlens_analysis::internal::prepare::called_systems::backend_of;
 use raftlens_model::SpanKind;
 
-use super::row::{CALLS_MAX, Call, Row};
+use super::row::{Call, Row};
 use super::statements::{self, abbreviate, fingerprint};
+use super::truncate::CALLS_MAX;
 
 /// Most statements of one operation that are distinguished: the most frequent. The rest stay together.
 const STATEMENTS_MAX: usize = 32;

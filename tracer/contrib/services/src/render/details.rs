@@ -12,7 +12,7 @@ use crate::compare::effect::Claim;
 use crate::detect::holders::{self, Holder};
 use crate::extract::busy_time::SelfTime;
 use crate::extract::row::{Detail, Label, Row};
-use crate::extract::series::{ComponentKey, Observation};
+use crate::extract::series::ComponentKey;
 use crate::render::losses::Counted;
 
 /// The common properties of a candidate's calls.
@@ -38,8 +38,6 @@ pub(super) struct Details {
     pub(super) error: Option<String>,
     /// Whether most of the excess time was busy, idle or before the first poll.
     pub(super) self_time: Option<SelfTime>,
-    /// Whether the other requests mostly do not call the component.
-    pub(super) is_extra_call: bool,
 }
 
 /// A label, with its request and the index of that request's row.
@@ -66,15 +64,6 @@ impl Details {
             ComponentPart::SelfTime | ComponentPart::Request | ComponentPart::Pause => None,
         };
         let own = || candidate.claims.iter().filter(|claim| operation(cx, claim) == key.operation);
-        let is_of_requests =
-            candidate.effects.first().filter(|effect| effect.key == ComponentKey::REQUEST);
-        let is_extra_call =
-            is_of_requests.zip(cx.series.get(key)).is_some_and(|(effect, series)| {
-                let callers = series.current().chunk_by(|a: &Observation, b| a.row == b.row);
-                let callers: f64 = callers.map(|calls| calls[0].weight).sum();
-                let [others, affected] = effect.latency.map(|group| group.count as f64);
-                callers - affected < others * TUNING.max_unaffected_ratio
-            });
         let self_time = common_self_time(cx, own()).filter(|_| key.part == ComponentPart::SelfTime);
 
         let running = running_operation(cx, &labels);
@@ -103,7 +92,6 @@ impl Details {
             running,
             error: common_error(cx, own()),
             self_time,
-            is_extra_call,
         }
     }
 
@@ -132,11 +120,8 @@ impl Details {
 
     /// Returns the category: what says the most about the cause.
     pub(super) fn kind(&self, candidate: &Candidate) -> ReasonKind {
-        let has_load = candidate.blame.as_ref().is_some_and(|blame| blame.load.is_some());
-        let is_change = candidate.blame.is_some() && !candidate.is_burst();
+        let is_change = candidate.suspects.is_some() && !candidate.is_burst();
         match (&candidate.basis, self.pattern) {
-            (Basis::Mix(_), _) => ReasonKind::Traffic,
-            (Basis::Global, _) if has_load => ReasonKind::Traffic,
             (Basis::Global, _) if is_change => ReasonKind::Changed,
             _ if candidate.is_outcome() && is_change && candidate.split.is_none() => {
                 ReasonKind::Changed
@@ -144,10 +129,8 @@ impl Details {
             _ if candidate.is_outcome() => ReasonKind::Failures,
             (_, Some(pattern)) if pattern.is_structural() => ReasonKind::Pattern(pattern),
             _ if is_change => ReasonKind::Changed,
-            (Basis::ExtraCall, _) if candidate.split.is_none() => ReasonKind::OtherCalls,
             _ if candidate.split.is_some() => ReasonKind::Attribute,
             (_, Some(pattern)) => ReasonKind::Pattern(pattern),
-            _ if self.is_extra_call => ReasonKind::OtherCalls,
             _ => ReasonKind::SlowOperation,
         }
     }
@@ -223,9 +206,6 @@ fn pattern_labels<'a>(cx: &Context<'a>, candidate: &Candidate) -> Vec<RowLabel<'
             })
         });
         return labels.collect();
-    }
-    if matches!(candidate.basis, Basis::ExtraCall | Basis::LostParallelism(_)) {
-        return Vec::new();
     }
     let mut groups: BTreeMap<(Pattern, u32), (f64, Vec<_>)> = BTreeMap::new();
     for claim in candidate.claims.iter().filter(|claim| claim.ns > 0.0 && !candidate.is_outcome()) {

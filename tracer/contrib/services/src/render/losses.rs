@@ -9,13 +9,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_analysis::internal::results::cause_table::{CauseRow, LargestStep};
 use raftlens_analysis::internal::results::figures::apportion;
-use raftlens_analysis::internal::results::finding::{ComponentPart, Pattern, ShareOf};
+use raftlens_analysis::internal::results::finding::{
+    ComponentPart, FindingLatency, Pattern, ShareOf,
+};
 
 use super::{Draft, affected_rows};
-use crate::compare::candidate::{Candidate, Context};
-use crate::compare::within::is_of_whole_requests;
+use crate::compare::candidate::{Basis, Candidate, Context};
+use crate::compare::effect::latency;
+use crate::compare::subsets::is_of_whole_requests;
 use crate::extract::row::{Detail, Row};
-use crate::extract::series::ComponentKey;
+use crate::extract::series::{ComponentKey, Observation};
 use crate::select::slow::Slow;
 use crate::steps::{Step, StepTimes, describe, limit_wait};
 
@@ -59,6 +62,42 @@ pub(crate) struct Counted {
 impl Counted {
     pub(crate) fn has(&self, row: u32) -> bool {
         self.rows.binary_search(&row).is_ok()
+    }
+
+    /// Returns the latency of the other calls, and of the outliers in the counted requests. `None` for a
+    /// candidate that compares a period or an attribute, whose headline says which calls it is about.
+    pub(super) fn outliers(
+        &self,
+        cx: &Context<'_>,
+        candidate: &Candidate,
+    ) -> Option<[FindingLatency; 2]> {
+        if !matches!(candidate.basis, Basis::Outliers | Basis::Threshold)
+            || candidate.split.is_some()
+        {
+            return None;
+        }
+        let effect = candidate.effects.first()?;
+        let calls = cx.series.get(effect.key)?.current();
+
+        // A whole request is one observation, whichever of its calls are claimed.
+        let is_of_requests = effect.key == ComponentKey::REQUEST;
+        let claims = candidate.claims.iter().filter(|claim| self.has(claim.row));
+        let claimed: BTreeSet<(u32, u32)> =
+            claims.map(|claim| (claim.row, if is_of_requests { 0 } else { claim.call })).collect();
+
+        // Only requests of the same operations are comparable.
+        let roots: BTreeSet<u32> = claimed.iter().map(|(row, _)| cx.data.row(*row).root).collect();
+        let (outliers, others): (Vec<&Observation>, Vec<&Observation>) = calls
+            .iter()
+            .filter(|call| roots.contains(&cx.data.row(call.row).root))
+            .partition(|call| claimed.contains(&(call.row, call.call)));
+        if outliers.is_empty() || others.is_empty() {
+            return None;
+        }
+        Some(
+            [others, outliers]
+                .map(|group| latency(group.iter().map(|call| (call.ns, call.weight)))),
+        )
     }
 
     /// Returns its lost time, in nanoseconds.

@@ -1,7 +1,6 @@
 //! Stage 5: turns candidates into findings, with counts, examples and text.
 
 pub(crate) mod advice;
-mod counted;
 mod details;
 pub(super) mod losses;
 pub(super) mod patterns;
@@ -14,7 +13,7 @@ use raftlens_analysis::internal::prepare::attributes::NONE;
 use raftlens_analysis::internal::results::confidence::Confidence;
 use raftlens_analysis::internal::results::finding::{
     ChangedPart, Component, ComponentPart, Details as FindingDetails, Finding, FindingLatency,
-    FindingTable, Impact, Novelty, Pattern, ReasonKind, ServiceDetails, ShareOf,
+    FindingTable, Impact, Novelty, Pattern, ServiceDetails, ShareOf,
 };
 use raftlens_analysis::internal::results::place::Place;
 use raftlens_analysis::internal::stats::bursts::Bursts;
@@ -69,18 +68,12 @@ impl Draft<'_> {
         let mut candidate = Cow::Borrowed(candidate);
         if !counted.rows.is_empty() && !candidate.is_outcome() {
             details.narrow(cx, &candidate, counted);
-            if let Some(latency) = counted::outliers(cx, &candidate, counted) {
+            if let Some(latency) = counted.outliers(cx, &candidate) {
                 candidate.to_mut().effects[0].latency = latency;
             }
-            if let Some((window, shift_ns)) = counted::trimmed_period(cx, &candidate, counted) {
-                if let FindingDetails::Service(service) = &mut finding.details {
-                    service.window = Some(window);
-                }
-                candidate.to_mut().effects[0].shift_ns = shift_ns;
-            }
         }
-
         text::describe(cx, (&candidate, &details), counted, &mut finding);
+
         if let Some(Detail::Stall(stall, _)) = details.label.as_ref().map(|label| &label.detail) {
             let service = stall.name.clone();
             finding.component =
@@ -233,9 +226,9 @@ fn draft<'a>(
         },
         details: FindingDetails::Service(ServiceDetails {
             suspects: candidate
-                .blame
+                .suspects
                 .as_ref()
-                .map(|blame| blame.services.clone())
+                .map(|suspects| suspects.services.clone())
                 .unwrap_or_default(),
             pattern: details.pattern,
             predicate: predicates.next(),
@@ -278,7 +271,7 @@ fn members(cx: &Context<'_>, candidate: &Candidate) -> Option<Vec<bool>> {
 /// Tabulates the main component, and the root operation with the most affected requests.
 fn table(cx: &Context<'_>, candidate: &Candidate, is_affected: &[bool]) -> Option<FindingTable> {
     let data = cx.data;
-    if candidate.is_outcome() || matches!(candidate.basis, Basis::Mix(_) | Basis::DominantWait) {
+    if candidate.is_outcome() || candidate.basis == Basis::DominantWait {
         return None;
     }
     let (root, of_root) = root_latency(cx, candidate, is_affected);
@@ -301,10 +294,7 @@ fn table(cx: &Context<'_>, candidate: &Candidate, is_affected: &[bool]) -> Optio
 
 /// Whether a candidate compares two periods, and not two kinds of request.
 fn is_over_time(candidate: &Candidate) -> bool {
-    matches!(
-        candidate.basis,
-        Basis::Regression | Basis::Global | Basis::MoreCalls(_) | Basis::LostParallelism(_)
-    )
+    matches!(candidate.basis, Basis::Regression | Basis::Global | Basis::MoreCalls(_))
 }
 
 /// Returns the root operation with the most affected requests and, if it has both, the latency of its
@@ -342,7 +332,7 @@ fn parts(cx: &Context<'_>, candidate: &Candidate) -> Vec<ChangedPart> {
     let effects = candidate
         .effects
         .iter()
-        .filter(|effect| candidate.blame.is_some() && effect.key != ComponentKey::REQUEST);
+        .filter(|effect| candidate.suspects.is_some() && effect.key != ComponentKey::REQUEST);
     let parts = effects.take(PARTS_MAX).map(|effect| {
         let component = cx.data.component(effect.key.operation, effect.key.part, effect.key.callee);
         ChangedPart {
@@ -388,13 +378,11 @@ fn place_at_fault(finding: &Finding, details: &Details) -> Option<Place> {
 
     // A caller that makes too many calls is at fault, however fast each one is.
     let component = &finding.component;
-    if matches!(finding.service().pattern, Some(Pattern::RepeatedCalls | Pattern::CallsInSequence))
-    {
+    if finding.service().pattern == Some(Pattern::RepeatedCalls) {
         return Component { part: ComponentPart::Request, ..component.clone() }.place();
     }
 
     match &finding.service().suspects[..] {
-        _ if finding.kind == ReasonKind::Traffic => None,
         [caller, callee] => {
             Some(Place::link(Place::Service(caller.clone()), Place::Service(callee.clone())))
         }

@@ -6,7 +6,7 @@ use raftlens_model::internal::duration::write_duration;
 use crate::extract::row::{Detail, Label};
 use crate::extract::statements::is_sql;
 
-/// Describes one occurrence of a pattern. `other` is the callee of a transit time or the holder of a lock.
+/// Describes one occurrence of a pattern. `other` is the holder of a lock.
 pub(crate) fn pattern_sentence(what: &str, label: &Label, other: &str) -> String {
     let (count, [took, peers]) = (label.count, [label.ns, label.peers_ns].map(write_duration));
     match (label.pattern, &label.detail) {
@@ -49,16 +49,9 @@ pub(crate) fn pattern_sentence(what: &str, label: &Label, other: &str) -> String
                 "1 of {count} parallel calls of {what} ends {took} after the others (p50 {peers})"
             )
         }
-        (Pattern::CallsInSequence, _) => {
-            format!("{what} makes {count} calls in sequence; in parallel they would save {took}")
-        }
-        (Pattern::OnTheWay, _) => {
-            format!("{what} -> {other}: {took} of network or queue time (server time {peers})")
-        }
         (Pattern::Queue, _) => format!("a message waits {took} in the queue before {what}"),
-        (Pattern::FirstCall, _) => {
-            format!("the first call of {what} takes {took} more than later ones ({peers})")
-        }
+        // No detector labels these, but stored reports have them.
+        (Pattern::CallsInSequence | Pattern::OnTheWay | Pattern::FirstCall, _) => what.to_owned(),
         (Pattern::BeforeFirstCall | Pattern::BetweenMessages, _) => {
             format!("{what} has a gap of {took} before its first query")
         }
@@ -132,15 +125,12 @@ pub(crate) fn pattern_help(pattern: Pattern, callee: Callee) -> &'static str {
             "find out why the first attempt fails; check the timeout and the backoff"
         }
         Pattern::OneSlowOfMany => "check the slow shard or replica; hedged requests limit the wait",
-        Pattern::CallsInSequence => {
-            "other requests make the same calls concurrently; find out why these do not"
-        }
+        Pattern::CallsInSequence | Pattern::FirstCall => "",
         Pattern::OnTheWay => {
             "traces cannot tell the network from an accept queue or CPU throttling: compare the RTT (ping) \
              with the worker pool usage and container_cpu_cfs_throttled_seconds_total of both ends"
         }
         Pattern::Queue => "check the consumer lag and the number of consumers",
-        Pattern::FirstCall => "open connections and fill caches before taking traffic",
         Pattern::BetweenMessages => "look at the code between these two log events",
         Pattern::BeforeFirstCall => {
             "probably a connection-pool wait, but CPU work looks the same: check the pool's size and wait time"

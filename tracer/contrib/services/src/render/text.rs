@@ -4,9 +4,9 @@ mod evidence;
 
 use std::collections::BTreeSet;
 
-use raftlens_analysis::internal::results::figures::dated_time_range;
+use raftlens_analysis::internal::results::figures::{count, dated_time_range};
 use raftlens_analysis::internal::results::finding::{
-    ComponentPart, Details as FindingDetails, Finding, Pattern, ReasonKind, Test, Window,
+    ComponentPart, Details as FindingDetails, Finding, Pattern, Predicate, ReasonKind, Test, Window,
 };
 use raftlens_analysis::internal::results::label::FindingLabel;
 use raftlens_analysis::internal::tuning::TUNING;
@@ -15,10 +15,11 @@ use raftlens_model::internal::duration::write_duration;
 use super::advice;
 use super::details::Details;
 use super::patterns::{Callee, label_help, pattern_help, pattern_sentence};
-use crate::compare::candidate::{Basis, Blame, Candidate, Context, Periods};
+use crate::compare::candidate::{Basis, Candidate, Context, Suspects};
 use crate::compare::effect::Effect;
+use crate::compare::periods::Periods;
 use crate::extract::busy_time::SelfTime;
-use crate::extract::row::Detail;
+use crate::extract::row::{Detail, Label};
 use crate::extract::series::{ComponentKey, Observation};
 use crate::keys;
 use crate::render::losses::Counted;
@@ -90,22 +91,20 @@ pub(super) fn describe(
         .service()
         .pattern
         .filter(|pattern| !candidate.is_outcome() && *pattern != Pattern::OnTheWay);
-    let other = match &candidate.basis {
-        _ if details.holder.is_some() => {
-            Some("look for a lock or a thread that both use, and release it before the slow step")
-        }
-        _ if details.blocking == Some(SelfTime::Busy) => Some(
+    let other = if details.holder.is_some() {
+        Some("look for a lock or a thread that both use, and release it before the slow step")
+    } else if details.blocking == Some(SelfTime::Busy) {
+        Some(
             "that span computes or blocks on an async worker: move it to spawn_blocking or a thread",
-        ),
-        _ if details.blocking.is_some() => Some(
+        )
+    } else if details.blocking.is_some() {
+        Some(
             "look for a blocking call on an async worker (tokio-console), and check CPU throttling",
-        ),
-        _ if details.waited_for_worker() => Some(advice::NO_FREE_WORKER),
-        Basis::MissingCalls(_) => Some(advice::EARLY_RETURN),
-        Basis::ExtraCall if pattern.is_none() => Some(advice::EXTRA_CALL),
-        Basis::LostParallelism(_) if pattern.is_none() => Some(advice::LOST_PARALLELISM),
-        _ => None,
+        )
+    } else {
+        details.waited_for_worker().then_some(advice::NO_FREE_WORKER)
     };
+
     let callee = Callee::new(&finding.component);
     let of_pattern = pattern.map(|pattern| match &details.label {
         Some(label) => label_help(label, callee),
@@ -132,6 +131,24 @@ fn when(cx: &Context<'_>, window: Window) -> String {
     }
 }
 
+fn everything_is_slower(effect: &Effect) -> String {
+    let [before, after] = effect.latency.map(|group| write_duration(group.p50_ns));
+    format!("everything is slower, and no service stands out: p50 {before} -> {after}")
+}
+
+/// Compares the calls per request in two periods.
+fn more_calls(subject: &str, [before, after]: [f64; 2], condition: &str) -> (FindingLabel, String) {
+    if before == 0.0 {
+        return (
+            FindingLabel::NewCall,
+            format!("{subject}, {after:.2} calls per request{condition}"),
+        );
+    }
+    let digits = if after < 1.0 { 2 } else { 1 };
+    let change = format!("{before:.digits$} -> {after:.digits$} calls per request");
+    (FindingLabel::MoreCalls, format!("{subject} {change}{condition}"))
+}
+
 struct Text<'a> {
     cx: &'a Context<'a>,
     candidate: &'a Candidate,
@@ -142,160 +159,105 @@ struct Text<'a> {
 impl Text<'_> {
     fn headline(&self, finding: &Finding) -> (FindingLabel, String) {
         let Text { cx, candidate, details, .. } = self;
+        if let Some(rates) = candidate.rates {
+            return (FindingLabel::Errors, self.errors(finding, rates));
+        }
+
         let subject = cx.data.label(details.key.operation);
         let predicate = finding.service().predicate.as_ref();
         let condition = predicate.map(|predicate| format!(" for {predicate}")).unwrap_or_default();
-        let effect = candidate.effects.first();
         let change =
             if candidate.is_burst() { FindingLabel::Burst } else { FindingLabel::Regression };
-        match (&candidate.basis, candidate.rates, &details.label, effect) {
-            (Basis::Mix(counts), ..) if counts[1] <= 1.0 => {
-                let [before, after] = counts.map(percent);
-                (FindingLabel::TrafficMix, format!("{subject} {before} -> {after} of requests"))
-            }
-            (Basis::Mix([before, after]), ..) => (
-                FindingLabel::TrafficMix,
-                format!("{subject} {before:.1} -> {after:.1} calls per request"),
-            ),
-            (Basis::MissingCalls(_), Some(rates), ..) => {
-                let [before, after] = rates.map(percent);
-                let service = finding.service().suspects.join(", ");
-                (
-                    FindingLabel::EarlyReturn,
-                    format!(
-                        "{service}: {before} -> {after} of {} spans lack child spans",
-                        cx.data.name(details.key.operation)
-                    ),
-                )
-            }
-            (_, Some(rates), ..) => (FindingLabel::Errors, self.errors(finding, rates)),
-            (Basis::Global, .., Some(effect)) => self.global(change, effect),
-            (Basis::Regression, .., Some(effect)) if candidate.pattern.is_none() => {
+
+        match (&candidate.basis, &details.label, candidate.effects.first()) {
+            (Basis::Global, _, Some(effect)) => (change, everything_is_slower(effect)),
+            (Basis::Regression, _, Some(effect)) if candidate.pattern.is_none() => {
                 (change, self.regression(finding, effect))
             }
-            (_, _, Some(label), _) if matches!(finding.kind, ReasonKind::Pattern(_)) => {
-                let other = match label.detail {
-                    Detail::Lock(_, holder) => cx.data.label(holder),
-                    _ => cx.data.service(details.key.callee).to_owned(),
-                };
-                let running = details
-                    .running
-                    .map(|operation| format!(", while {} ran", cx.data.label(operation)));
-                let sentence = pattern_sentence(&subject, label, &other);
-                (
-                    FindingLabel::Pattern(label.pattern),
-                    format!("{sentence}{}{condition}", running.unwrap_or_default()),
-                )
+            (_, Some(label), _) if matches!(finding.kind, ReasonKind::Pattern(_)) => {
+                let sentence = self.pattern(finding, &subject, label);
+                (FindingLabel::Pattern(label.pattern), sentence + &condition)
             }
-            (Basis::LostParallelism(ns), ..) => (
-                FindingLabel::LostParallelism,
-                format!(
-                    "the calls of {subject} overlap less, which adds {}; none is slower",
-                    time(*ns)
-                ),
-            ),
-            (Basis::ExtraCall, .., Some(effect)) => {
-                let [before, after] = effect.latency.map(|group| write_duration(group.p50_ns));
-                let [others, count] = effect.latency.map(|group| group.count);
-                let all = count + others;
-                (
-                    FindingLabel::ExtraCall,
-                    format!(
-                        "{subject} is called by {count} of {all} requests{condition}, which take {after} instead of {before}"
-                    ),
-                )
-            }
-            (Basis::MoreCalls([before, after]), ..) if *before == 0.0 => (
-                FindingLabel::NewCall,
-                format!("{subject}, {after:.2} calls per request{condition}"),
-            ),
-            (Basis::Excess, ..) => {
-                let (count, lost_ns) = match finding.impact.row {
-                    Some(row) => (row.requests + row.shared_requests, row.lost_ns as f64),
-                    None => (finding.impact.affected, candidate.excess_ns),
-                };
-                let (each, place) =
-                    (time(lost_ns / count.max(1) as f64), self.place(candidate.key));
-                (
-                    FindingLabel::SlowRequests,
-                    format!("{place} adds {each} on average to {count} requests"),
-                )
-            }
-            (Basis::MoreCalls([before, after]), ..) => (
-                FindingLabel::MoreCalls,
-                format!(
-                    "{subject} {before:.digits$} -> {after:.digits$} calls per request{condition}",
-                    digits = if *after < 1.0 { 2 } else { 1 }
-                ),
-            ),
+            (Basis::MoreCalls(counts), ..) => more_calls(&subject, *counts, &condition),
             (.., Some(effect)) if finding.kind == ReasonKind::Changed => {
                 (change, self.regression(finding, effect))
             }
-            (.., Some(effect)) => {
-                let [before, after] = effect.latency.map(|group| write_duration(group.p50_ns));
-                let [others, count] = effect.latency.map(|group| group.count);
-                let place = self.place(candidate.key);
-                match predicate {
-                    Some(predicate) => {
-                        let label = if keys::is_instance(&predicate.key) {
-                            FindingLabel::SlowInstance
-                        } else {
-                            FindingLabel::SlowSubset
-                        };
-                        let place = self.place(effect.key);
-
-                        // The figures are those of all these values.
-                        let more = match candidate.more_values.len() {
-                            0 => String::new(),
-                            1 => " or 1 more value".to_owned(),
-                            values => format!(" or {values} more values"),
-                        };
-
-                        // Outliers take their attribute from a merged candidate, and keep their own figures.
-                        if candidate.basis == Basis::Outliers && effect.key != ComponentKey::REQUEST
-                        {
-                            let outliers = self.outliers(&place, effect);
-                            return (
-                                label,
-                                format!("{outliers}; associated with {predicate}{more}"),
-                            );
-                        }
-
-                        // If only some of those calls are slow, their median does not show it.
-                        let [others_ns, own_ns] = effect.latency.map(|group| group.p50_ns as f64);
-                        let change = match own_ns - others_ns >= effect.shift_ns / 2.0 {
-                            true => format!("slows {place}: median {before} -> {after}"),
-                            false => {
-                                format!("adds {} on average to {place}", time(effect.shift_ns))
-                            }
-                        };
-                        (label, format!("{predicate}{more} {change}"))
-                    }
-                    None if effect.key == ComponentKey::REQUEST => {
-                        let verb =
-                            if details.is_extra_call { "call" } else { "lose the most time in" };
-                        let place = if details.is_extra_call { subject } else { place };
-                        let change = match self.mean_loss(effect) {
-                            Some(loss) => format!("lose {loss}"),
-                            None => format!("take {after} instead of {before}"),
-                        };
-                        let all = count + others;
-                        (
-                            FindingLabel::SlowRequests,
-                            format!("{count} of {all} requests {change}; they {verb} {place}"),
-                        )
-                    }
-                    None => {
-                        let label = finding
-                            .service()
-                            .pattern
-                            .map_or(FindingLabel::Outliers, FindingLabel::Pattern);
-                        (label, self.outliers(&place, effect))
-                    }
+            (.., Some(effect)) => match predicate {
+                Some(predicate) => self.subset(predicate, effect),
+                None if effect.key == ComponentKey::REQUEST => {
+                    (FindingLabel::SlowRequests, self.slow_requests(effect))
                 }
-            }
-            _ => (FindingLabel::SlowRequests, format!("{subject}{condition}")),
+                None => {
+                    // That the time passed in transit is in the name of the step.
+                    let pattern = details.pattern.filter(|pattern| *pattern != Pattern::OnTheWay);
+                    let label = pattern.map_or(FindingLabel::Outliers, FindingLabel::Pattern);
+                    (label, self.outliers(&self.place(candidate.key), effect))
+                }
+            },
+            _ => (FindingLabel::SlowRequests, subject + &condition),
         }
+    }
+
+    /// Describes the median occurrence of a pattern.
+    fn pattern(&self, finding: &Finding, subject: &str, label: &Label) -> String {
+        let data = self.cx.data;
+        let holder = match label.detail {
+            Detail::Lock(_, holder) => data.label(holder),
+            _ => String::new(),
+        };
+        let mut sentence = pattern_sentence(subject, label, &holder);
+        if let Some(operation) = self.details.running {
+            sentence += &format!(", while {} ran", data.label(operation));
+        }
+
+        // The figure is that of the requests which its row counts, and most others may have lost far less.
+        let counted = finding.impact.row.map_or(0, |row| row.requests + row.shared_requests);
+        if label.pattern == Pattern::Retries && (1..finding.impact.affected / 2).contains(&counted)
+        {
+            sentence += &format!(" to {}", count(counted, "slow request"));
+        }
+        sentence
+    }
+
+    /// Compares the calls of an instance or with an attribute with the others.
+    fn subset(&self, predicate: &Predicate, effect: &Effect) -> (FindingLabel, String) {
+        let is_instance = keys::is_instance(&predicate.key);
+        let label = if is_instance { FindingLabel::SlowInstance } else { FindingLabel::SlowSubset };
+        let place = self.place(effect.key);
+
+        // The figures are those of all these values.
+        let values = match self.candidate.more_values.len() {
+            0 => predicate.to_string(),
+            more => format!("{predicate} or {}", count(more, "more value")),
+        };
+
+        // Outliers take their attribute from a merged candidate, and keep their own figures.
+        if self.candidate.basis == Basis::Outliers {
+            return (label, format!("{}; associated with {values}", self.outliers(&place, effect)));
+        }
+
+        // If only some of those calls are slow, their median does not show it.
+        let [others_ns, own_ns] = effect.latency.map(|group| group.p50_ns as f64);
+        if own_ns - others_ns < effect.shift_ns / 2.0 {
+            return (
+                label,
+                format!("{values} adds {} on average to {place}", time(effect.shift_ns)),
+            );
+        }
+        (label, format!("{values} slows {place}: median {} -> {}", time(others_ns), time(own_ns)))
+    }
+
+    /// Compares the requests above a threshold with the others.
+    fn slow_requests(&self, effect: &Effect) -> String {
+        let [others, own] = effect.latency;
+        let [before, after] = effect.latency.map(|group| write_duration(group.p50_ns));
+        let change = match self.mean_loss(effect) {
+            Some(loss) => format!("lose {loss}"),
+            None => format!("take {after} instead of {before}"),
+        };
+
+        let (all, place) = (own.count + others.count, self.place(self.candidate.key));
+        format!("{} of {all} requests {change}; they lose the most time in {place}", own.count)
     }
 
     /// Compares the slow calls of a component with the others.
@@ -348,26 +310,9 @@ impl Text<'_> {
         format!("{subject}{callee}: error rate {rate}{}", error.unwrap_or_default())
     }
 
-    fn global(&self, label: FindingLabel, effect: &Effect) -> (FindingLabel, String) {
-        let [before, after] = effect.latency.map(|group| write_duration(group.p50_ns));
-        match self.candidate.blame.as_ref().and_then(|blame| blame.load) {
-            Some([from, to]) => (
-                FindingLabel::HigherLoad,
-                format!(
-                    "{from:.1} -> {to:.1} requests/s, and everything is slower: p50 {before} -> {after}"
-                ),
-            ),
-            None => (
-                label,
-                format!("everything is slower, and no service stands out: p50 {before} -> {after}"),
-            ),
-        }
-    }
-
     fn regression(&self, finding: &Finding, effect: &Effect) -> String {
         let Text { cx, candidate, .. } = self;
-        let Blame { services, inbound_ns, outbound_ns, .. } =
-            candidate.blame.clone().unwrap_or_default();
+        let Suspects { services, is_caller } = candidate.suspects.clone().unwrap_or_default();
         let (mut service, added) = (services.join(" -> "), time(effect.shift_ns));
         let mut condition = finding
             .service()
@@ -397,7 +342,7 @@ impl Text<'_> {
             ComponentPart::Transit if services.len() > 1 => {
                 format!("{service}: +{added} {transit} per call")
             }
-            ComponentPart::Transit if outbound_ns > inbound_ns => {
+            ComponentPart::Transit if is_caller => {
                 format!("calls from {service}: +{added} {transit}")
             }
             ComponentPart::Transit => format!("calls to {service}: +{added} {transit}"),
@@ -433,18 +378,19 @@ impl Text<'_> {
             }
         }
 
-        match further[..] {
-            [] => String::new(),
-            [only] => format!(", and {} is slower too", place(self.cx, only)),
-            _ => ", and other steps are slower too".to_owned(),
-        }
+        let verb = match further.len() {
+            0 => return String::new(),
+            1 => "is",
+            _ => "are",
+        };
+        format!(", and {} {verb} slower too", list(further.iter().map(|key| place(self.cx, *key))))
     }
 
     /// Returns the reference's and the target's calls of the main component.
     fn groups(&self) -> Option<[Vec<Observation>; 2]> {
         let Text { cx, candidate, .. } = self;
         let series = cx.series.get(candidate.effects.first()?.key)?;
-        if candidate.blame.is_none() {
+        if candidate.suspects.is_none() {
             let claimed: BTreeSet<(u32, u32)> =
                 candidate.claims.iter().map(|claim| (claim.row, claim.call)).collect();
             return Some(
@@ -458,7 +404,7 @@ impl Text<'_> {
             );
         }
         let periods = match candidate.window {
-            Some(window) if !cx.data.has_baseline() => Periods::Window(window),
+            Some(window) if !cx.data.has_baseline() => Periods::Window(window, &[]),
             _ => Periods::Baseline,
         };
         let [target, reference] = periods.split(cx.data, series);

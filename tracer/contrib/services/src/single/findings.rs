@@ -1,4 +1,4 @@
-//! Turns the reasons of the slowest request into findings, if there are too few requests to compare.
+//! Turns the patterns of the slowest request into findings, if there are too few requests to compare.
 
 use raftlens_analysis::internal::attribution::critical_path::request_path;
 use raftlens_analysis::internal::attribution::one_way_tasks::is_one_way_task;
@@ -11,7 +11,8 @@ use raftlens_analysis::internal::prepare::names::{component_of, label_of};
 use raftlens_analysis::internal::results::confidence::Confidence;
 use raftlens_analysis::internal::results::figures::percent;
 use raftlens_analysis::internal::results::finding::{
-    Basis, Component, ComponentPart, Details, Finding, Impact, ReasonKind, ServiceDetails, ShareOf,
+    Basis, Component, ComponentPart, Details, Finding, Impact, Pattern, ReasonKind, ServiceDetails,
+    ShareOf,
 };
 use raftlens_analysis::internal::results::one_request::TimeReason;
 use raftlens_analysis::internal::stats::significance::Counts;
@@ -22,7 +23,7 @@ use raftlens_model::internal::view::{Key, SpanView as _};
 
 use super::explain;
 
-/// Returns the reasons of the slowest request as findings, if there are too few requests to compare.
+/// Returns the patterns of the slowest request as findings, if there are too few requests to compare.
 /// `all_ns` is the time of all requests, in nanoseconds.
 pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64, all_ns: u64) -> Vec<Finding> {
     if !(1..TUNING.min_median_requests as u64).contains(&requests) {
@@ -89,11 +90,12 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64, all_ns: u64)
         }
     };
 
-    // The budget has the rows. One that is merely the largest of many small ones is no finding, and the
-    // pattern behind a row says more than that row.
+    // The table of steps has the rows, so only what it cannot show is a finding.
     let mut reasons = explain(&assembly, path.root).reasons;
-    reasons.retain(|reason| {
-        matches!(reason.kind, ReasonKind::Pattern(_)) || reason.share >= TUNING.self_time_share
+    reasons.retain(|reason| match reason.kind {
+        ReasonKind::Pattern(pattern) => pattern != Pattern::OnTheWay,
+        ReasonKind::Pause => reason.share >= TUNING.self_time_share,
+        _ => false,
     });
     reasons.sort_by_key(|reason| !reason.explains_largest_row);
     reasons.into_iter().map(finding).collect()

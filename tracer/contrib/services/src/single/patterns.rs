@@ -49,10 +49,7 @@ pub(super) fn find<S: SpanSet>(
         let has_row = |row: &TimeRow| row.is_wait() && row.spans.binary_search(&node.span).is_ok();
 
         match label.pattern {
-            // Only other requests can show that calls do not depend on each other.
-            Pattern::CallsInSequence => {}
-            // These are rows, except for a message that waits beside the critical path.
-            Pattern::OnTheWay => {}
+            // That is a row, except for a message that waits beside the critical path.
             Pattern::Queue if rows.iter().any(has_row) => {}
             // One request cannot show whether the time before a query is work or a wait.
             Pattern::BeforeFirstCall => {}

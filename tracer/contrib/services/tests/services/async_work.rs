@@ -69,7 +69,6 @@ fn stages_that_outlive_the_server_are_not_transit_time() {
     let time_ms =
         |name: &str| rows.iter().find(|row| row.name.starts_with(name)).unwrap().time_ns / MS;
     assert_eq!(["b parse", "b index", "a import"].map(time_ms), [7_890, 1_000, 20]);
-    assert_eq!(analysis.report().findings[0].component.operation, "parse");
 }
 
 #[test]

@@ -47,7 +47,7 @@ fn a_span_that_ends_with_concurrent_work_hands_its_time_over() {
         ("pull", Internal, 0, 3, 9, 8_000),
     ];
     assert_eq!(longest(&watcher), ("pull", 9_010));
-    assert!(report(trace(&watcher)).contains("inferred: a rollout runs within a status"));
+    assert!(Assembly::new(&trace(&watcher)).has_inferred_parent(2));
     assert_eq!(critical_path(&Assembly::new(&trace(&watcher)), 0).by_span()[0].0, 1);
 
     let enclosed = [
@@ -136,8 +136,7 @@ fn workers_join_their_phase_and_modules_stay_apart() {
 
     let text = report(profile);
     assert!(
-        text.contains("a job::run has 870 ms of self time")
-            && text.contains("a pool::run waits for it"),
+        text.contains("87% 870 ms a job::run") && text.contains("a pool::run waits for it"),
         "{text}"
     );
 }
@@ -175,7 +174,7 @@ fn a_failure_has_its_status_and_dependent_steps_get_no_advice() {
     set(&mut request.spans[3], "http.response.status_code", Value::Int(503));
 
     let text = report(request);
-    assert!(text.contains("error: a write failed: HTTP 503"), "{text}");
+    assert!(text.contains("1 1 a write: HTTP 503"), "{text}");
     assert!(!text.contains("parallel") && !text.contains("concurrently"), "{text}");
 }
 

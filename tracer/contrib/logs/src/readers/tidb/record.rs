@@ -132,9 +132,14 @@ impl<'a> Record<'a> {
     }
 }
 
+/// Returns the number of blanks at the start of a line, with which a ticket marks it as code.
+fn indentation(line: &[u8]) -> usize {
+    line.iter().take_while(|byte| matches!(byte, b' ' | b'\t')).count()
+}
+
 /// The first field of a line, if it has a known one.
 fn first_field(line: &[u8]) -> Option<Field> {
-    let line = line.strip_prefix(LINE.as_bytes())?;
+    let line = line[indentation(line)..].strip_prefix(LINE.as_bytes())?;
     let name = line.get(..memchr(b':', line.get(..64).unwrap_or(line))?)?;
     Field::from_name(std::str::from_utf8(name).ok()?)
 }
@@ -144,8 +149,8 @@ pub(super) fn next_statement(bytes: &[u8]) -> Option<usize> {
     if first_field(bytes).is_some() {
         return Some(0);
     }
-    let mut marks = memchr::memmem::find_iter(bytes, "\n# ");
-    marks.find(|at| first_field(bytes.get(at + 1..).unwrap_or_default()).is_some()).map(|at| at + 1)
+    let mut line_starts = memchr::memchr_iter(b'\n', bytes).map(|at| at + 1);
+    line_starts.find(|at| first_field(&bytes[*at..]).is_some())
 }
 
 /// Parses the first statement of `bytes` into `record`. Returns the bytes and lines that its fields
@@ -153,10 +158,10 @@ pub(super) fn next_statement(bytes: &[u8]) -> Option<usize> {
 pub(super) fn take_fields<'a>(bytes: &'a [u8], record: &mut Record<'a>) -> (usize, u64) {
     let (mut at, mut lines) = (0, 0);
     while let Some(line) = bytes.get(at..)
-        && line.starts_with(LINE.as_bytes())
+        && line[indentation(line)..].starts_with(LINE.as_bytes())
     {
         let end = memchr(b'\n', line).unwrap_or(line.len());
-        let text = line.get(LINE.len()..end).unwrap_or_default();
+        let text = line.get(indentation(line) + LINE.len()..end).unwrap_or_default();
         // Plans are long, so they are decoded on demand (`plan/`).
         let plan = [(&b"Plan: "[..], Field::Plan), (b"Binary_plan: ", Field::BinaryPlan)]
             .into_iter()

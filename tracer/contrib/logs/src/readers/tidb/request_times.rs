@@ -8,7 +8,7 @@
 //!     tikv_grpc_process_time, tikv_grpc_wait_time
 //!     total_wait_time
 //!       get_snapshot_time
-//!     total_suspend_time
+//!     total_suspend_time, which is a part of total_wait_time from TiKV 8.5.5 on
 //!     total_process_time
 //!       total_kv_read_wall_time, of the coprocessor; that of a get is the whole request
 //!         block read_time
@@ -53,7 +53,7 @@ impl RequestTimes {
     /// Returns the steps in the order of a request.
     pub(super) fn steps(&self) -> Steps {
         let snapshot_ns = self.snapshot_ns.unwrap_or(0);
-        let queue_ns = self.wait_ns.saturating_sub(snapshot_ns);
+        let queue_ns = self.wait_before_start_ns().saturating_sub(snapshot_ns);
         let queue = match self.snapshot_ns {
             Some(_) => StoreStep::CoprocessorQueue,
             None => StoreStep::StoreWait,
@@ -88,6 +88,19 @@ impl RequestTimes {
             (StoreStep::Process, self.process_ns - engine_ns - compute_ns),
             (StoreStep::Untimed, in_store_ns - timed_ns),
         ]
+    }
+
+    /// Returns the wait without the suspended time, in nanoseconds.
+    ///
+    /// From TiKV 8.5.5 on, `total_wait_time` includes `total_suspend_time`. A plan has no version, but only
+    /// then do the timers exceed TiKV's wall time by the suspended time.
+    fn wait_before_start_ns(&self) -> u64 {
+        let timed_ns = sum([self.grpc_ns, self.wait_ns, self.suspended_ns, self.process_ns]);
+        let surplus_ns = timed_ns.saturating_sub(self.wall_ns.unwrap_or(timed_ns));
+        if self.wait_ns >= self.suspended_ns && surplus_ns > self.suspended_ns / 2 {
+            return self.wait_ns - self.suspended_ns;
+        }
+        self.wait_ns
     }
 
     /// Returns the sum of the steps in nanoseconds.

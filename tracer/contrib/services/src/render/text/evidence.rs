@@ -4,7 +4,6 @@ use raftlens_analysis::internal::results::finding::{Finding, Pattern, ReasonKind
 use raftlens_model::internal::duration::write_duration;
 
 use super::{Text, list, percent, place, time};
-use crate::compare::candidate::Basis;
 use crate::extract::row::{Detail, Label, Limit};
 use crate::render::patterns::pattern_sentence;
 
@@ -20,20 +19,14 @@ impl Text<'_> {
         lines.extend(self.inferences().into_iter().map(|text| format!("inferred: {text}")));
         lines.extend(self.attributes(finding));
 
-        if let Basis::MissingCalls(missing) = &candidate.basis {
-            let missing = list(missing.iter().map(|operation| cx.data.label(*operation)));
-            lines.push(format!("missing: {missing}"));
-        }
-
         // A pattern that the headline does not state.
         let own = details.label.as_ref().filter(|label| {
             matches!(label.detail, Detail::None | Detail::Gap(_))
                 && !matches!(finding.kind, ReasonKind::Pattern(_))
         });
-        let (what, other) =
-            (cx.data.label(details.key.operation), cx.data.service(details.key.callee));
+        let what = cx.data.label(details.key.operation);
         for label in own.into_iter().chain(&details.position) {
-            let sentence = pattern_sentence(&what, label, other);
+            let sentence = pattern_sentence(&what, label, "");
             lines.push(format!("{}: {sentence}", label.pattern.label()));
         }
 

@@ -51,33 +51,11 @@ fn a_worker_pool_is_found_and_is_no_n_plus_1() {
 
 #[test]
 fn a_smaller_pool_is_a_regression_although_no_call_is_slower() {
-    for (workers, label) in [(3, "concurrency limit"), (1, "lost parallelism")] {
+    for (workers, label) in [(3, "concurrency limit"), (1, "N+1")] {
         let found = fan_outs(workers, 900_000).findings_against(fan_outs(100, 900_000));
         assert!(found[0].is_current(), "{:?}", found);
         assert_eq!(found[0].label, label, "{:?}", found);
     }
-}
-
-#[test]
-fn two_calls_that_no_longer_overlap_are_lost_parallelism() {
-    let run = |is_parallel: bool| {
-        let mut run = Run::new();
-        for number in 1..=100 {
-            let (trace, from_us) = (u128::from(number), number * 500_000);
-            let [first_us, second_us] = [30_000, 30_000].map(|usual| run.about(usual));
-            let next_us = from_us + if is_parallel { 0 } else { first_us };
-            let to_us = (from_us + first_us).max(next_us + second_us);
-            let root = run.span(trace, (0, "GET /", SpanKind::Server, None, (from_us, to_us)), &[]);
-            for (name, times) in [
-                ("stock", (from_us, from_us + first_us)),
-                ("price", (next_us, next_us + second_us)),
-            ] {
-                run.span(trace, (0, name, SpanKind::Client, Some(root), times), &[]);
-            }
-        }
-        run
-    };
-    assert_eq!(run(false).findings_against(run(true))[0].label, "lost parallelism");
 }
 
 /// Six clients that each send their next request soon after a response.

@@ -31,18 +31,15 @@ fn with_misses(misses: impl Fn(u64) -> bool) -> Run {
 }
 
 #[test]
-fn a_statement_that_only_slow_requests_run_is_the_finding() {
-    let found = with_misses(|number| number % 4 == 0).findings();
-    let [first] = &found[..] else { panic!("{:?}", found) };
-    assert_eq!((first.kind, first.impact.affected), (ReasonKind::OtherCalls, 75));
-    let statement = "SELECT SUM(pears) FROM crates WHERE shelf = ?";
-    assert_eq!(first.component.statement.as_deref(), Some(statement));
-    assert_eq!(first.component.backend.as_deref(), Some("mysql"));
-    assert!(first.headline.contains(statement), "{first:?}");
+fn a_statement_that_only_slow_requests_run_has_the_lost_time() {
+    let rows = with_misses(|number| number % 4 == 0).report().budgets.remove(0).rows;
+
+    let worst = rows.iter().max_by_key(|row| row.excess_ns).unwrap();
+    assert!(worst.name.contains("SELECT SUM(pears) FROM crates"), "{rows:?}");
 }
 
 #[test]
-fn a_cache_that_starts_to_hit_is_no_early_return() {
+fn a_cache_that_starts_to_hit_is_no_finding() {
     let found = with_misses(|number| number % 50 == 0)
         .findings_against(with_misses(|number| number % 3 > 0));
     assert!(!found.iter().any(|finding| finding.is_current()), "{found:?}");
@@ -99,16 +96,6 @@ fn handled_errors_are_not_counted_as_failed_requests() {
     let report = run.report();
     let errors = report.findings.iter().find(|finding| finding.is_counted()).unwrap();
     assert_eq!((report.budgets[0].failed, errors.impact.counts.slow), (20, 20));
-}
-
-#[test]
-fn a_component_with_most_of_the_excess_time_is_a_finding_without_any_pattern() {
-    // The query's times are spread evenly over a log scale, so they have no second mode.
-    let spread =
-        |number: u64| (100.0 * f64::powf(1.075, (number * 37 % 100) as f64).max(2.0)) as u64;
-    let found = Run::run_with_queries(spread).findings();
-    assert_eq!(found[0].component.to_string(), "store SELECT crates");
-    assert!(found.iter().map(|finding| finding.impact.share).sum::<f64>() <= 1.0);
 }
 
 #[test]

@@ -475,7 +475,7 @@ fn where_a_sampler_kept_the_slow_requests_they_are_still_the_slow_ones() {
 /// Without span kinds, the service identifies a remote call. A rare edge has the same transit time
 /// as others.
 #[test]
-fn high_transit_time_on_a_rare_edge_is_reported() {
+fn high_transit_time_on_a_rare_edge_has_the_lost_time() {
     let mut run = Run::new();
     for number in 0..400 {
         let at_us = number * 50_000;
@@ -491,14 +491,10 @@ fn high_transit_time_on_a_rare_edge_is_reported() {
         let there = (at_us + 1_000 + transit_us, at_us + 1_000 + transit_us + work_us);
         run.span(trace, (asked, name, kind, Some(call), there), &[]);
     }
-    let found = run.findings();
-    let first = &found[0];
-    assert_eq!(first.kind, ReasonKind::Pattern(Pattern::OnTheWay), "{}", first.headline);
-    let component = &found[0].component;
-    assert_eq!(
-        (&*component.to_string(), component.callee.as_deref()),
-        ("till quote", Some("store"))
-    );
+
+    let rows = run.report().budgets.remove(0).rows;
+    let worst = rows.iter().max_by_key(|row| row.excess_ns).unwrap();
+    assert_eq!(worst.name, "till quote, in transit to store");
 }
 
 #[test]

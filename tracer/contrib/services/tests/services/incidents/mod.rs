@@ -26,11 +26,7 @@ fn shows(system: &System, faulty_ms: &[f64]) -> bool {
     let pairs = || faulty_ms.iter().zip(&healthy_ms).filter(|(faulty, healthy)| faulty != healthy);
     let (faulty, healthy) = pairs().fold((0.0, 0.0), |sum, pair| (sum.0 + pair.0, sum.1 + pair.1));
     let affected = pairs().count() as f64;
-    let incident = system.window.map_or(1.0, |(from, to)| to - from) * faulty_ms.len() as f64;
-    // A mix is a property of all requests, not of those that it replaced.
-    let unchanged =
-        if system.fault == Fault::Mix { healthy / affected * (incident - affected) } else { 0.0 };
-    affected >= 12.0 && (faulty.is_nan() || faulty - healthy >= 0.3 * (healthy + unchanged))
+    affected >= 12.0 && (faulty.is_nan() || faulty - healthy >= 0.3 * healthy)
 }
 
 /// Whether a finding names the injected fault.
@@ -39,8 +35,7 @@ fn is_right(system: &System, finding: &Finding) -> bool {
     let host = Test::Equals(host_name(system.service, system.replica));
     let component = &finding.component;
     match system.fault {
-        Fault::None => false,
-        Fault::Mix => finding.kind == ReasonKind::Traffic,
+        Fault::None | Fault::Mix => false,
         Fault::Global => finding.subject() == "all services",
         Fault::Pool | Fault::Mutex => {
             finding.service().pattern == Some(Pattern::ConcurrencyLimit)
@@ -105,6 +100,8 @@ fn measure(system: fn(u64) -> System) -> impl Fn(&str) -> f64 {
                 count(format!("quiet on fault-free {name}"), first.is_none());
                 first.is_some()
             }
+            // No step is slower, and the table of operations has the counts.
+            Fault::Mix => first.is_some(),
             fault if shows(&system, &recording.durations_ms) => {
                 count(format!("fault first: {fault:?}"), is_first_right);
                 count("fault first".to_owned(), is_first_right);

@@ -39,12 +39,21 @@ impl PlanReader {
     /// Adds the plan that starts at `first_line`, given the texts before and after it.
     fn take(
         &mut self,
-        text: &str,
+        (text, mut table): (&str, Table),
         first_line: u64,
         [before, after]: [&str; 2],
         traces: &mut TraceSet,
     ) {
         let Some(plan) = Plan::from_field(text) else { return };
+
+        // Without the timers of an operator in TiDB, its requests would pass for time of TiDB itself.
+        table.finish();
+        if table.is_cut_off {
+            self.statements.unread.truncated += 1;
+            if plan.operators.last().is_some_and(|last| !last.is_in_store) {
+                return;
+            }
+        }
 
         // A plan omits what ran during planning. The client's own time is rounded, and so counts only
         // if the plan leaves most of it open.
@@ -97,7 +106,7 @@ impl ReadStatements for PlanReader {
                 Some((from, first_line)) if !belongs => {
                     let told = text.get(before..from).unwrap_or_default();
                     self.take(
-                        text.get(from..at).unwrap_or_default(),
+                        (text.get(from..at).unwrap_or_default(), table),
                         first_line,
                         [told, line],
                         traces,
@@ -110,7 +119,12 @@ impl ReadStatements for PlanReader {
         }
         if let Some((from, first_line)) = begin {
             let told = text.get(before..from).unwrap_or_default();
-            self.take(text.get(from..).unwrap_or_default(), first_line, [told, ""], traces);
+            self.take(
+                (text.get(from..).unwrap_or_default(), table),
+                first_line,
+                [told, ""],
+                traces,
+            );
         }
         self.statements.finish(traces);
     }

@@ -6,6 +6,7 @@
 //! (`requests.rs`).
 
 mod binary;
+mod cells;
 mod encoded;
 mod input;
 mod printed;

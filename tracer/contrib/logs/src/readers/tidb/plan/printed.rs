@@ -1,5 +1,6 @@
-//! Parses a printed plan: a table with bars, tab-separated cells, or vertical format (`\G`).
+//! Parses a printed plan: a table, or vertical format (`\G`).
 
+use super::cells::Delimiter;
 use super::{OPERATORS_MAX, Operator};
 
 /// A column of a printed plan.
@@ -33,27 +34,16 @@ impl Column {
     }
 }
 
-/// Parses the columns, if the cells are a header.
-fn columns(cells: &[&str]) -> Option<Vec<Column>> {
-    let columns: Vec<Column> = cells.iter().map(|cell| Column::from_name(cell)).collect();
-    let has = |column| columns.contains(&column);
-    (has(Column::Id) && has(Column::Task) && (has(Column::What) || has(Column::Info)))
-        .then_some(columns)
-}
-
-/// The cells of a line: between bars, or with tabs in between.
-fn cells(line: &str) -> Vec<&str> {
-    let line = line.trim_end_matches(['\r', '\n']);
-
-    // The result of `tidb_decode_plan()` is a single cell with tabs in it.
-    let has_tabs = line.matches('\t').count() > line.matches('|').count();
-    if has_tabs {
-        return line.split('\t').collect();
-    }
-
-    // Some clients draw bars only between the cells.
-    let Some(inner) = line.trim().strip_prefix('|') else { return line.split('|').collect() };
-    inner.strip_suffix('|').unwrap_or(inner).split('|').collect()
+/// Returns the delimiter and the columns, if a line is a header.
+fn header(line: &str) -> Option<(Delimiter, Vec<Column>)> {
+    Delimiter::ALL.into_iter().find_map(|delimiter| {
+        let cells = delimiter.split(line);
+        let columns = Vec::from_iter(cells.iter().map(|cell| Column::from_name(cell)));
+        let has = |column| columns.contains(&column);
+        let is_header =
+            has(Column::Id) && has(Column::Task) && (has(Column::What) || has(Column::Info));
+        is_header.then_some((delimiter, columns))
+    })
 }
 
 /// An operator above the current line of a plan.
@@ -68,13 +58,20 @@ struct Ancestor {
 #[derive(Debug, Default)]
 pub(super) struct Table {
     columns: Vec<Column>,
+    delimiter: Delimiter,
+    /// Whether an empty line follows each line, as after a wrong conversion of line ends.
+    is_double_spaced: bool,
     /// A row whose cells go on in the next line.
     open: String,
+    /// The number of its last line.
+    open_line: u64,
     /// The operator being assembled from vertical format.
     vertical: Operator,
     /// The path to the latest operator, from its root.
     path: Vec<Ancestor>,
     pub(super) operators: Vec<Operator>,
+    /// Whether the text ends within its last row.
+    pub(super) is_cut_off: bool,
 }
 
 impl Table {
@@ -84,34 +81,57 @@ impl Table {
             return true;
         }
         if self.columns.is_empty() {
-            let found = columns(&cells(line));
-            let is_found = found.is_some();
-            self.columns = found.unwrap_or_default();
-            return is_found || self.take_column(line, number);
+            let Some(found) = header(line) else { return self.take_column(line, number) };
+            (self.delimiter, self.columns) = found;
+            return true;
+        }
+
+        if line.trim().is_empty() {
+            self.is_double_spaced |= self.operators.is_empty();
+            return self.is_double_spaced || !self.open.is_empty();
         }
         let is_border = ["+-", "--"].iter().any(|start| line.trim_start().starts_with(start))
             && line.contains('+');
         if is_border && self.open.is_empty() {
             return true;
         }
-        let is_row = line.contains(['|', '\t']);
-        if !is_row && self.open.is_empty() {
+        if self.open.is_empty() && !self.delimiter.may_be_row(line) {
             return false;
         }
+
         // Rows copied from a narrow window are wrapped over several lines.
         self.open.push_str(line.trim_end_matches(['\r', '\n']));
-        let row = std::mem::take(&mut self.open);
-        let found = cells(&row);
-        if found.len() < self.columns.len() && row.trim_start().starts_with('|') {
-            self.open = row;
-            return true;
+        self.open_line = number;
+        let is_short = self.delimiter.split(&self.open).len() < self.columns.len();
+        if !(is_short && self.open.trim_start().starts_with('|')) {
+            self.take_open_row();
         }
-        let mut operator = Operator { line: number, ..Operator::default() };
-        for (column, cell) in self.columns.iter().zip(found) {
+        true
+    }
+
+    /// Adds the operator of the row that has been collected.
+    fn take_open_row(&mut self) {
+        let mut cells = self.delimiter.split(&std::mem::take(&mut self.open));
+
+        // Between runs of spaces, an empty cell cannot be seen. Most operators access no object.
+        if self.delimiter == Delimiter::Spaces
+            && let Some(at) = self.columns.iter().position(|column| *column == Column::Object)
+            && cells.get(at).is_some_and(|cell| cell.contains("time:") || cell.contains("_task:"))
+        {
+            cells.insert(at, String::new());
+        }
+
+        let mut operator = Operator { line: self.open_line, ..Operator::default() };
+        for (column, cell) in self.columns.iter().zip(&cells) {
             operator.set(*column, cell);
         }
+
+        // No cell follows one that is cut off.
+        let last_needed = self.columns.iter().position(|column| *column == Column::Info);
+        self.is_cut_off = last_needed
+            .is_some_and(|at| cells.len() <= at + 1 && cells.len() < self.columns.len())
+            && !operator.name.is_empty();
         self.push(operator);
-        true
     }
 
     /// Parses a line of vertical format: ` execution info: time:1.2s, loops:2`.
@@ -130,11 +150,13 @@ impl Table {
         column != Column::Other || name.trim() == "memory"
     }
 
-    /// Returns the operators at the end of the table.
-    pub(super) fn finish(&mut self) -> Vec<Operator> {
+    /// Adds the last operator, at the end of the table.
+    pub(super) fn finish(&mut self) {
+        if !self.open.is_empty() {
+            self.take_open_row();
+        }
         let operator = std::mem::take(&mut self.vertical);
         self.push(operator);
-        std::mem::take(self).operators
     }
 
     fn push(&mut self, mut operator: Operator) {
@@ -162,7 +184,7 @@ impl Table {
             self.path.pop();
         }
 
-        let depth = printed_depth.max(self.path.last().map_or(0, |parent| parent.depth + 1));
+        let depth = self.path.last().map_or(printed_depth, |parent| parent.depth + 1);
         let is_last_child = operator.branch == Some('└');
         self.path.push(Ancestor { printed_depth, depth, is_last_child });
         depth
@@ -171,16 +193,17 @@ impl Table {
 
 impl Operator {
     fn set(&mut self, column: Column, cell: &str) {
-        let is_branch = |character: char| matches!(character, ' ' | '│' | '├' | '└' | '─');
         let text = cell.trim();
         match column {
             Column::Id => {
-                let branches =
-                    cell.trim_end().chars().take_while(|character| is_branch(*character)).count();
+                // Whatever precedes the name is indentation: the lines of the tree, in any encoding.
+                let name = cell.trim_start_matches(|sign: char| !sign.is_ascii_alphabetic());
+                let indentation = &cell[..cell.len() - name.len()];
+
                 // A cell between bars begins with a blank.
-                self.depth = branches / 2;
-                self.branch = text.chars().find(|character| matches!(character, '├' | '└'));
-                self.name = text.trim_start_matches(is_branch).to_owned();
+                self.depth = indentation.chars().count() / 2;
+                self.branch = indentation.chars().find(|sign| matches!(sign, '├' | '└'));
+                name.trim_end().clone_into(&mut self.name);
             }
             Column::ExpectedRows => self.estimated_rows = text.parse().unwrap_or(0.0),
             Column::Rows => self.rows = text.parse().ok(),
@@ -232,7 +255,8 @@ pub(super) fn operators(text: &str) -> Vec<Operator> {
     for (number, line) in (0..).zip(text.lines()) {
         table.take(line, number);
     }
-    table.finish()
+    table.finish();
+    table.operators
 }
 
 #[cfg(test)]

@@ -13,9 +13,9 @@ use raftlens_analysis::internal::results::finding::ComponentPart;
 use raftlens_analysis::internal::stats::significance::{Distribution, ln_normal_tail};
 use raftlens_analysis::internal::tuning::TUNING;
 
-use super::candidate::{Basis, Blame, Candidate, Context, Periods};
+use super::candidate::{Basis, Candidate, Context, Suspects};
 use super::effect::{Effect, compare};
-use super::traffic;
+use super::periods::Periods;
 use crate::extract::series::{ComponentKey, Observation};
 
 /// Most services that are examined, and most that are reported.
@@ -23,34 +23,34 @@ const EXAMINED_MAX: usize = 16;
 const REPORTED_MAX: usize = 3;
 
 /// Returns the regressions between two periods.
-pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
+pub(super) fn candidates(cx: &Context<'_>, periods: Periods<'_>) -> Vec<Candidate> {
     let effects = cx.series.components.iter().filter_map(|series| {
         let [target, reference] = periods.split(cx.data, series);
         compare(series.key, &target, &reference)
     });
     let effects: Vec<Effect> = effects.collect();
-    let load = traffic::load_increase(cx, periods);
     let (mut rest, mut found): (Vec<&Effect>, Vec<Candidate>) =
         (effects.iter().collect(), Vec::new());
     let mut unclear = None;
     for _ in 0..EXAMINED_MAX {
         let scores = scores(cx, &rest);
         let best = scores.iter().max_by(|a, b| a.1.total_ns().total_cmp(&b.1.total_ns()));
-        let Some((service, blame)) = best.filter(|suspect| suspect.1.total_ns() > 0.0) else {
+        let Some((service, score)) = best.filter(|suspect| suspect.1.total_ns() > 0.0) else {
             break;
         };
         let belongs = |effect: &mut &Effect| ends(cx, effect.key).contains(service);
         let mut own: Vec<&Effect> =
-            rest.extract_if(.., belongs).filter(|effect| has_regressed(effect)).collect();
+            rest.extract_if(.., belongs).filter(|effect| effect.has_regressed()).collect();
         own.sort_by(|a, b| b.consistent_ns().total_cmp(&a.consistent_ns()));
         let mut candidate =
             Candidate::from_effects(Basis::Regression, own.into_iter().cloned().collect());
-        let is_clear = is_regression(cx, periods, &candidate, (blame, scores.len()));
+        let is_clear = is_regression(cx, periods, &candidate, (score, scores.len()));
         let services = suspects(cx, periods, candidate.key, (service, &scores));
-        if candidate.key.part == ComponentPart::Transit || load.is_some() {
+        if candidate.key.part == ComponentPart::Transit {
             candidate.confidence = candidate.confidence.min(Confidence::Likely);
         }
-        candidate.blame = Some(Blame { services, load, ..blame.clone() });
+        let is_caller = score.outbound_ns > score.inbound_ns;
+        candidate.suspects = Some(Suspects { services, is_caller });
         if is_clear {
             found.push(candidate);
         } else {
@@ -79,24 +79,26 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
     global.effects.insert(0, whole);
     global.confidence = match periods {
         _ if !is_global => Confidence::Possible,
-        Periods::Window(_) => Confidence::Likely,
+        Periods::Window(..) => Confidence::Likely,
         Periods::Baseline => Confidence::Confirmed,
     };
-    vec![Candidate {
-        key: ComponentKey::REQUEST,
-        blame: Some(Blame { load, ..Blame::default() }),
-        ..global
-    }]
+    vec![Candidate { key: ComponentKey::REQUEST, suspects: Some(Suspects::default()), ..global }]
 }
 
-impl Blame {
+/// The excess time that points to one service, in nanoseconds.
+#[derive(Default)]
+struct Score {
+    /// Its self time.
+    own_ns: f64,
+    /// The transit time of the calls to it, and of those from it.
+    inbound_ns: f64,
+    outbound_ns: f64,
+}
+
+impl Score {
     fn total_ns(&self) -> f64 {
         self.own_ns + self.inbound_ns + self.outbound_ns
     }
-}
-
-fn has_regressed(effect: &Effect) -> bool {
-    effect.ratio() >= TUNING.regression_ratio && effect.consistent_ns() > 0.0
 }
 
 /// Returns the calling and the called service of a component; the same twice for self time.
@@ -106,21 +108,21 @@ fn ends<'a>(cx: &Context<'a>, key: ComponentKey) -> [&'a str; 2] {
 }
 
 /// Returns the excess time that points to each service.
-fn scores<'a>(cx: &Context<'a>, effects: &[&Effect]) -> BTreeMap<&'a str, Blame> {
+fn scores<'a>(cx: &Context<'a>, effects: &[&Effect]) -> BTreeMap<&'a str, Score> {
     // For each pair of services: the excess time, the calls, and the calls that regressed.
     let mut edges: BTreeMap<[&str; 2], [f64; 3]> = BTreeMap::new();
     for effect in effects {
         let edge = edges.entry(ends(cx, effect.key)).or_default();
         let calls = effect.latency[1].count as f64;
         edge[1] += calls;
-        if has_regressed(effect) {
+        if effect.has_regressed() {
             edge[0] += effect.consistent_ns();
             edge[2] += calls * effect.consistency();
         }
     }
     // For each service and direction: the excess time, the edges, and the edges that regressed.
     let mut sides: BTreeMap<&str, [[f64; 3]; 2]> = BTreeMap::new();
-    let mut scores: BTreeMap<&str, Blame> = BTreeMap::new();
+    let mut scores: BTreeMap<&str, Score> = BTreeMap::new();
     for (ends, [excess_ns, calls, regressed]) in edges {
         if ends[0] == ends[1] {
             scores.entry(ends[0]).or_default().own_ns += excess_ns;
@@ -132,8 +134,8 @@ fn scores<'a>(cx: &Context<'a>, effects: &[&Effect]) -> BTreeMap<&'a str, Blame>
         }
     }
     for (service, sides) in sides {
-        let blame = scores.entry(service).or_default();
-        [blame.outbound_ns, blame.inbound_ns] =
+        let score = scores.entry(service).or_default();
+        [score.outbound_ns, score.inbound_ns] =
             sides.map(|[excess_ns, edges, regressed]| excess_ns * regressed / edges.max(1.0));
     }
     scores
@@ -143,9 +145,9 @@ fn scores<'a>(cx: &Context<'a>, effects: &[&Effect]) -> BTreeMap<&'a str, Blame>
 /// was searched for.
 fn is_regression(
     cx: &Context<'_>,
-    periods: Periods,
+    periods: Periods<'_>,
     candidate: &Candidate,
-    (blame, services): (&Blame, usize),
+    (score, services): (&Score, usize),
 ) -> bool {
     let effects = candidate.effects.iter();
     let norm = effects.clone().map(|effect| effect.consistent_ns().powi(2)).sum::<f64>().sqrt();
@@ -162,24 +164,24 @@ fn is_regression(
             (TUNING.alpha, TUNING.diffuse_slowdown)
         }
         Periods::Baseline => (TUNING.alpha, TUNING.min_slowdown),
-        Periods::Window(window) if window.is_burst() => {
+        Periods::Window(window, _) if window.is_burst() => {
             (TUNING.strict_alpha, TUNING.outlier_slowdown)
         }
-        Periods::Window(_) => (TUNING.strict_alpha, TUNING.diffuse_slowdown),
+        Periods::Window(..) => (TUNING.strict_alpha, TUNING.diffuse_slowdown),
     };
-    let slowdown = candidate.slowdown(cx.data) * blame.total_ns() / candidate.excess_ns;
+    let slowdown = candidate.slowdown(cx.data) * score.total_ns() / candidate.excess_ns;
     ln_normal_tail(z_score) < (alpha / services as f64).ln() && slowdown >= least_slowdown
 }
 
 /// Returns the service with the best score, or both ends of its main edge if their scores tie.
 fn suspects(
     cx: &Context<'_>,
-    periods: Periods,
+    periods: Periods<'_>,
     key: ComponentKey,
-    (best, scores): (&str, &BTreeMap<&str, Blame>),
+    (best, scores): (&str, &BTreeMap<&str, Score>),
 ) -> Vec<String> {
     let [caller, callee] = ends(cx, key);
-    let score = |service: &str| scores.get(service).map_or(0.0, Blame::total_ns);
+    let score = |service: &str| scores.get(service).map_or(0.0, Score::total_ns);
     let is_tie = caller != callee
         && score(caller).min(score(callee)) >= score(best) * (1.0 - TUNING.min_slowdown);
     let legs = cx.series.get(key).filter(|_| is_tie).and_then(|series| {
@@ -217,12 +219,12 @@ fn added_legs(cx: &Context<'_>, groups: [&[Observation]; 2]) -> Option<[f64; 2]>
 }
 
 /// Whether whole requests are significantly slower, and slower calls, not the mix, account for it.
-fn overall_effect(cx: &Context<'_>, periods: Periods, effects: &[Effect]) -> Option<Effect> {
+fn overall_effect(cx: &Context<'_>, periods: Periods<'_>, effects: &[Effect]) -> Option<Effect> {
     let [target, reference] = periods.split(cx.data, &cx.series.requests);
     let whole = compare(ComponentKey::REQUEST, &target, &reference)?;
     let added_ns: f64 = effects.iter().map(|effect| effect.excess_ns).sum();
     let normal_ns = whole.expected_ns * whole.latency[1].count as f64;
-    let is_burst = matches!(periods, Periods::Window(window) if window.is_burst());
+    let is_burst = matches!(periods, Periods::Window(window, _) if window.is_burst());
     let least = if is_burst { TUNING.outlier_slowdown } else { TUNING.diffuse_slowdown };
     let is_slower = whole.ln_p_value < TUNING.strict_alpha.ln()
         && whole.consistency() >= TUNING.diffuse_slowdown
@@ -233,14 +235,14 @@ fn overall_effect(cx: &Context<'_>, periods: Periods, effects: &[Effect]) -> Opt
 
 /// Whether several services are slower, for long enough. A window that is still open at the end of
 /// the input must last as long as one that has ended.
-fn is_widespread(cx: &Context<'_>, periods: Periods, effects: &[Effect]) -> bool {
+fn is_widespread(cx: &Context<'_>, periods: Periods<'_>, effects: &[Effect]) -> bool {
     let slower = effects.iter().filter(|effect| {
         effect.ratio() >= 1.0 + TUNING.min_slowdown && effect.consistent_ns() > 0.0
     });
     let services: BTreeSet<&str> =
         slower.map(|effect| cx.data.service(effect.key.operation)).collect();
     let last_ns = cx.data.current().last().map_or(0, |row| row.start_ns);
-    let is_brief = matches!(periods, Periods::Window(window)
+    let is_brief = matches!(periods, Periods::Window(window, _)
         if window.until_ns.unwrap_or(last_ns).saturating_sub(window.since_ns) < TUNING.min_window_ns);
     services.len() >= TUNING.min_global_services && !is_brief
 }

@@ -1,15 +1,15 @@
-//! Finds slow or failing groups of calls without a reference period.
+//! Compares a subset of the calls of a step with the others: those of an instance, those with an attribute,
+//! or those in a second mode.
 //!
 //! Each series is peeled: the best split is taken, its target is removed, and the rest is searched
 //! again, so that one large cause does not hide a second. An attribute is preferred to a bare second
 //! mode if it accounts for that mode.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_analysis::internal::results::confidence::Confidence;
 use raftlens_analysis::internal::results::finding::{Test, Window};
-use raftlens_analysis::internal::stats::significance::Distribution;
 use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_formats::internal::threads::Threads;
 
@@ -20,10 +20,10 @@ use crate::select::attributes::{Condition, Split};
 use crate::select::outliers::{Mode, second_mode};
 
 /// Most splits per series, such as bad hosts.
-const ROUNDS_MAX: usize = 8;
+pub(super) const ROUNDS_MAX: usize = 8;
 
 /// Returns the latency candidates of the given series.
-pub(super) fn latency(cx: &Context<'_>, all: &[&Series], threads: &Threads) -> Vec<Candidate> {
+pub(super) fn candidates(cx: &Context<'_>, all: &[&Series], threads: &Threads) -> Vec<Candidate> {
     let alpha = TUNING.alpha / all.len() as f64;
     let found = threads.map(all, |series| peel(cx, series, alpha)).into_iter().flatten();
     let (of_attributes, mut found): (Vec<_>, Vec<_>) =
@@ -36,7 +36,6 @@ pub(super) fn latency(cx: &Context<'_>, all: &[&Series], threads: &Threads) -> V
             join(cx, group).into_iter().filter(|candidate| cx.is_material(candidate, least)),
         );
     }
-    found.extend(all.iter().filter_map(|series| contention(cx, series)));
     found.extend(above_threshold(cx));
     found
 }
@@ -66,19 +65,19 @@ fn peel(cx: &Context<'_>, series: &Series, alpha: f64) -> Vec<Candidate> {
             });
             continue;
         }
+        // Whole requests have a second mode for many reasons, and the table of steps says where.
+        if series.key == ComponentKey::REQUEST {
+            break;
+        }
+
         let (target, reference): (Vec<_>, Vec<_>) = rest.iter().partition(|call| is_outlier(call));
         let Some(effect) = compare(series.key, &target, &reference) else { break };
         let is_minority = effect.latency[1].count <= effect.latency[0].count;
-        let mut candidate = located(cx, Basis::Outliers, effect);
+        let mut candidate = Candidate::from_effects(Basis::Outliers, vec![effect]);
+
         // A few fast calls, such as cache hits, do not make the others outliers.
         let least = if is_minority { TUNING.outlier_slowdown } else { TUNING.slow_ratio };
-        let least = match series.key == ComponentKey::REQUEST {
-            true if is_minority => TUNING.slow_ratio,
-            true => f64::INFINITY,
-            false => least,
-        };
-        let is_located = is_minority && series.key != ComponentKey::REQUEST;
-        candidate.confidence = if is_located { Confidence::Likely } else { Confidence::Possible };
+        candidate.confidence = if is_minority { Confidence::Likely } else { Confidence::Possible };
         candidate.is_new = cx.is_effect_new(&candidate);
         candidate.window = burst(cx, &target, &reference);
         found.extend(cx.is_material(&candidate, least).then_some(candidate));
@@ -88,13 +87,13 @@ fn peel(cx: &Context<'_>, series: &Series, alpha: f64) -> Vec<Candidate> {
 }
 
 /// Removes some calls from all. Both are in the order of their rows.
-fn remove(all: &mut Vec<Observation>, some: &[Observation]) {
+pub(super) fn remove(all: &mut Vec<Observation>, some: &[Observation]) {
     all.retain(|it| some.binary_search_by_key(&(it.row, it.call), |it| (it.row, it.call)).is_err());
 }
 
 /// Returns the baseline's calls with a condition, if they were about as often affected as `target`.
 /// Otherwise returns all of its calls, which make a stronger test and cover a new pod's name.
-fn before<'a>(
+pub(super) fn before<'a>(
     cx: &Context<'_>,
     (series, target): (&'a Series, &[Observation]),
     condition: Condition,
@@ -110,11 +109,7 @@ fn before<'a>(
 }
 
 /// Returns the interval of the outliers, if few other calls fall into it.
-pub(super) fn burst(
-    cx: &Context<'_>,
-    outliers: &[Observation],
-    others: &[Observation],
-) -> Option<Window> {
+fn burst(cx: &Context<'_>, outliers: &[Observation], others: &[Observation]) -> Option<Window> {
     let rows = outliers.first()?.row..=outliers.last()?.row;
     let between =
         others.iter().filter(|call| rows.contains(&call.row)).map(|call| call.weight).sum::<f64>();
@@ -138,34 +133,43 @@ fn best_attribute(
         group.iter().filter(|call| mode.is_some_and(|mode| call.score >= mode.score)).count() as f64
     };
     splits.into_iter().find_map(|split| {
-        let [target, reference] = cx.splitter.partition(split.condition, observations);
+        let [mut target, reference] = simultaneous_groups(cx, split.condition, observations)?;
+
+        // Requests of different operations are not comparable.
+        if key == ComponentKey::REQUEST {
+            let strata = BTreeSet::from_iter(reference.iter().map(|call| call.stratum));
+            target.retain(|call| strata.contains(&call.stratum));
+        }
+
         let explains_mode = outliers(&target) >= outliers(observations) * TUNING.agreement
             || outliers(&target) >= target.len() as f64 * TUNING.outlier_share;
         let effect = compare(key, &target, &reference).filter(|_| explains_mode)?;
         let is_clean = effect.auc >= TUNING.confirmed_auc;
         let is_cause = effect.ratio()
             >= if is_clean { TUNING.regression_ratio } else { TUNING.split_ratio }
-            && effect.ln_p_value < (alpha / considered as f64).ln()
-            && !is_counter(cx, split.condition, [&target, &reference]);
+            && effect.ln_p_value < (alpha / considered as f64).ln();
         is_cause.then_some((split, effect))
     })
 }
 
-/// Whether a numeric range merely divides the input in time, as one of order numbers does.
-fn is_counter(
+/// Returns the calls with a condition, and the others of the same period. It is `None` if the condition merely
+/// divides the input in time, as an order number, a new version or the address after a restart does.
+pub(super) fn simultaneous_groups(
     cx: &Context<'_>,
     condition: Condition,
-    [target, reference]: [&[Observation]; 2],
-) -> bool {
-    let (Some(first), Some(last)) = (target.first(), target.last()) else { return false };
-    let between = reference.iter().filter(|call| (first.row..last.row).contains(&call.row)).count();
-    !matches!(cx.splitter.predicate(condition).test, Test::Equals(_))
-        && (between as f64) < reference.len().min(target.len()) as f64 * (1.0 - TUNING.agreement)
+    calls: &[Observation],
+) -> Option<[Vec<Observation>; 2]> {
+    let [target, mut reference] = cx.splitter.partition(condition, calls);
+    let least = reference.len().min(target.len()) as f64 * (1.0 - TUNING.agreement);
+
+    let rows = target.first()?.row..=target.last()?.row;
+    reference.retain(|call| rows.contains(&call.row));
+    (reference.len() as f64 >= least).then_some([target, reference])
 }
 
 /// Builds a candidate from one effect. The excess time of whole requests is divided among the
 /// components, by how much more time each takes than in the other requests of the same strata.
-pub(super) fn located(cx: &Context<'_>, basis: Basis, effect: Effect) -> Candidate {
+fn located(cx: &Context<'_>, basis: Basis, effect: Effect) -> Candidate {
     let mut candidate = Candidate::from_effects(basis, vec![effect]);
     if candidate.key != ComponentKey::REQUEST {
         return candidate;
@@ -213,7 +217,7 @@ pub(super) fn located(cx: &Context<'_>, basis: Basis, effect: Effect) -> Candida
 
 /// Joins the candidates of one predicate in several components, and then those of several values of
 /// one key in the same component.
-fn join(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate> {
+pub(super) fn join(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate> {
     for by_value in [true, false] {
         all.sort_by(|a, b| cx.impact_ns(b).total_cmp(&cx.impact_ns(a)));
         let mut joined: BTreeMap<(bool, String, Option<ComponentKey>), Candidate> = BTreeMap::new();
@@ -247,32 +251,6 @@ fn join(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate> {
     all
 }
 
-/// Returns a component that dominates all requests although it can be an order of magnitude faster,
-/// as a queue for a lock, a pool or a CPU is. Such waits have no second mode.
-fn contention(cx: &Context<'_>, series: &Series) -> Option<Candidate> {
-    let is_dominant =
-        series.potential_ns >= (cx.total_ns - series.potential_ns) * TUNING.dominant_ratio;
-    if series.key == ComponentKey::REQUEST || !is_dominant {
-        return None;
-    }
-    let scores: Distribution =
-        series.current().iter().map(|call| (call.score, call.weight)).collect();
-    let fast = scores.quantile(TUNING.uncontended_quantile);
-    let (reference, target): (Vec<_>, Vec<_>) =
-        series.current().iter().partition(|call| call.score <= fast);
-    let effect = compare(series.key, &target, &reference)?;
-    let is_wait = effect.ratio() >= TUNING.extreme_slowdown
-        && effect.latency[1].p50_ns as f64
-            >= effect.latency[0].p50_ns as f64 * TUNING.contention_ratio
-        && effect.latency[1].p50_ns >= TUNING.min_dominant_wait_ns;
-    let candidate = is_wait.then(|| Candidate::from_effects(Basis::DominantWait, vec![effect]))?;
-    Some(Candidate {
-        confidence: Confidence::Possible,
-        is_new: cx.is_effect_new(&candidate),
-        ..candidate
-    })
-}
-
 /// Describes where requests above the user's threshold spend their excess time.
 fn above_threshold(cx: &Context<'_>) -> Option<Candidate> {
     let threshold_ns = cx.threshold_ns?;
@@ -290,74 +268,4 @@ fn above_threshold(cx: &Context<'_>) -> Option<Candidate> {
     let candidate = located(cx, Basis::Threshold, effect);
     let is_new = cx.is_new([series.current(), series.baseline()], is_slow);
     Some(Candidate { confidence: Confidence::Possible, is_new, ..candidate })
-}
-
-/// Returns the failure candidates of the given series. Failures that are as frequent outside of
-/// `incident` are chronic.
-pub(super) fn failures(
-    cx: &Context<'_>,
-    all: &[&Series],
-    incident: Option<Window>,
-) -> Vec<Candidate> {
-    let has_failed = |call: &Observation| call.score > 0.0;
-    let (mut of_attributes, mut found) = (Vec::new(), Vec::new());
-    for series in all {
-        let candidate = |basis: Basis, [target, reference, before]: [&[Observation]; 3]| {
-            let calls: Vec<_> = target
-                .iter()
-                .filter(|call| has_failed(call))
-                .map(|call| (call.row, call.call))
-                .collect();
-            let is_chronic = incident.is_some_and(|window| {
-                let (inside, outside): (Vec<_>, Vec<_>) =
-                    target.iter().partition(|call| window.contains(cx.data.row(call.row).start_ns));
-                !cx.is_new([&inside, &outside], has_failed)
-            });
-            Candidate {
-                confidence: Confidence::Confirmed,
-                rates: Some(
-                    [reference, target].map(|group| Rate::new(group, has_failed).fraction()),
-                ),
-                is_new: cx.is_new([target, before], has_failed),
-                is_chronic,
-                ..Candidate::from_outcomes(basis, cx.data, series.key, &calls)
-            }
-        };
-        let mut rest = series.current().to_vec();
-        for _ in 0..ROUNDS_MAX {
-            let (splits, considered) = cx.splitter.best_splits(&rest, TUNING.min_share);
-            let alpha = TUNING.alpha / (considered * all.len()) as f64;
-            let Some((split, [target, reference])) = splits.into_iter().find_map(|split| {
-                let groups = cx.splitter.partition(split.condition, &rest);
-                let [target, reference] = [0, 1].map(|side| Rate::new(&groups[side], has_failed));
-                let is_cause = target.exceeds(reference, alpha)
-                    && !is_counter(cx, split.condition, [&groups[0], &groups[1]]);
-                is_cause.then_some((split, groups))
-            }) else {
-                break;
-            };
-            let before = before(cx, (series, &target), split.condition, has_failed);
-            let new = candidate(Basis::Attribute, [&target, &reference, &before]);
-            of_attributes.push(Candidate { split: Some(split), ..new });
-            remove(&mut rest, &target);
-        }
-        // Any system has some errors, and a caller may handle them.
-        let is_fatal = |call: &Observation| cx.data.row(call.row).is_fatal(call.call);
-        let fatal = Rate::per_request_rate(&rest, |call| has_failed(call) && is_fatal(call));
-        let failed = Rate::per_request_rate(&rest, has_failed);
-        let least = (cx.requests * TUNING.min_share).max(TUNING.min_requests as f64);
-
-        // An operation that never succeeds is broken, whoever handles that.
-        let is_dead = failed.with >= least && series.current().iter().all(has_failed);
-        if fatal.with >= least || is_dead {
-            let mut candidate = candidate(Basis::Failures, [&rest, &[], series.baseline()]);
-            // Errors that nearly all callers handle are part of how the system works.
-            candidate.is_chronic |= fatal.with < failed.with * (1.0 - TUNING.agreement)
-                && !is_dead
-                && !(cx.data.has_baseline() && candidate.is_new);
-            found.push(candidate);
-        }
-    }
-    found.extend(join(cx, of_attributes));
-    found
 }
