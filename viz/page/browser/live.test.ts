@@ -5,18 +5,9 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import type { Page } from "playwright-core";
 import { shop } from "./shop.ts";
-import { file, folder, leave, raftlens, serve, visit } from "./visitor.ts";
+import { file, folder, leave, listen, raftlens, send, visit } from "./visitor.ts";
 
 after(leave);
-
-/** Sends the lines of OTLP JSON one by one, as programs do. */
-async function send(endpoint: string, text: string) {
-  for (const body of text.split("\n")) {
-    const headers = { "content-type": "application/json" };
-    const answer = await fetch(`${endpoint}/v1/traces`, { method: "POST", headers, body });
-    assert.equal(answer.status, 200);
-  }
-}
 
 async function requests(page: Page): Promise<number> {
   const counts = await page.locator(".counts").innerText();
@@ -24,10 +15,7 @@ async function requests(page: Page): Promise<number> {
 }
 
 test("spans that are sent appear; the page can be paused, filtered and saved", async () => {
-  const served = await serve("--listen=127.0.0.1:0,0");
-  const { page, faults } = await visit(served.url);
-  const words = await page.locator(".nothing code").innerText();
-  const endpoint = words.replace("OTEL_EXPORTER_OTLP_ENDPOINT=", "");
+  const { page, faults, endpoint, end } = await listen();
   const first = shop(3000, 1);
   await send(endpoint, first.text);
   await page.waitForSelector(".answers li");
@@ -67,5 +55,5 @@ test("spans that are sent appear; the page can be paused, filtered and saved", a
   await saved.page.waitForSelector(".answers li");
   assert.equal(await requests(saved.page), 500);
   assert.deepEqual([...faults, ...saved.faults], []);
-  served.end();
+  end();
 });

@@ -5,9 +5,8 @@ import { readFileSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import type { Page } from "playwright-core";
 import { shop } from "./shop.ts";
-import { file, folder, leave, raftlens, type Served, serve, visit } from "./visitor.ts";
+import { drag, file, folder, leave, raftlens, type Served, serve, text, visit } from "./visitor.ts";
 
 let traces = "";
 let served: Served;
@@ -21,22 +20,6 @@ after(async () => {
   served?.end();
   await leave();
 });
-
-/** What a reader sees, without what only machines read. */
-async function text(page: Page, selector: string): Promise<string> {
-  return (await page.locator(selector).first().innerText()).replace(/\s+/g, " ").trim();
-}
-
-async function drag(page: Page, from: [number, number], to: [number, number], within = ".u-over") {
-  const over = await page.locator(within).boundingBox();
-  assert.ok(over);
-  const at = ([x, y]: [number, number]) =>
-    [over.x + x * over.width, over.y + y * over.height] as const;
-  await page.mouse.move(...at(from));
-  await page.mouse.down();
-  await page.mouse.move(...at(to), { steps: 4 });
-  await page.mouse.up();
-}
 
 test("a dragged area selects its requests, and the address keeps it", async () => {
   const { page, faults } = await visit(`${served.url}#tab=requests`);
@@ -69,7 +52,7 @@ test("the call flow is that of `slow -o`; it searches, and a node selects its re
     readFileSync(chart, "utf8").replace(/ *<script[\s\S]*<\/script>\n/, ""),
   );
   await page.click(".box.match");
-  await page.waitForURL(/calls/);
+  await page.waitForURL(/step=/);
   assert.equal(await picture(), before);
   assert.ok(open > 6);
   assert.deepEqual(faults, []);
@@ -80,15 +63,15 @@ test("a wait or an exit of the map of reads selects its reads", async () => {
   raftlens("sim", "--script", script, "-o", join(folder, "hung"));
   const cluster = await serve(join(folder, "hung", "script.otlp.jsonl"));
   try {
-    // The script has 20 reads that wait in the mailbox and then fail, and 2 failed writes.
+    // The script has 20 reads that wait in the mailbox and then fail.
     for (const [title, least, most] of [
       ["mailbox wait", 20, 50],
-      ["20 failed", 22, 22],
+      ["20 failed", 20, 20],
     ] as const) {
       const { page, faults } = await visit(`${cluster.url}#tab=flow`);
       await page.fill('[aria-label="Find in the chart"]', title);
       await page.click(".box.match");
-      await page.waitForURL(/calls|status/);
+      await page.waitForURL(/step=/);
 
       const found = Number(await text(page, ".found b"));
       assert.ok(least <= found && found <= most, `${title}: ${found}`);

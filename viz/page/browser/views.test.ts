@@ -2,9 +2,8 @@
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import type { Page } from "playwright-core";
 import { shop } from "./shop.ts";
-import { file, leave, raftlens, type Served, serve, visit } from "./visitor.ts";
+import { file, leave, raftlens, type Served, serve, text, visit } from "./visitor.ts";
 
 const made = shop(10_000);
 let path = "";
@@ -16,10 +15,6 @@ before(async () => {
 });
 
 after(leave);
-
-async function text(page: Page, selector: string): Promise<string> {
-  return (await page.locator(selector).first().innerText()).replace(/\s+/g, " ").trim();
-}
 
 function slow(...args: string[]) {
   return JSON.parse(raftlens("slow", "--json", ...args));

@@ -86,3 +86,42 @@ export async function visit(url: string, options: BrowserContextOptions = {}): P
   await page.goto(url);
   return { page, faults };
 }
+
+/** What a reader sees, without what only machines read. */
+export async function text(page: Page, selector: string): Promise<string> {
+  return (await page.locator(selector).first().innerText()).replace(/\s+/g, " ").trim();
+}
+
+/** Drags between two points of an element, given as fractions of its size. */
+export async function drag(
+  page: Page,
+  from: [number, number],
+  to: [number, number],
+  within = ".u-over",
+) {
+  const over = await page.locator(within).boundingBox();
+  if (!over) throw new Error(`${within} is not visible`);
+  const at = ([x, y]: [number, number]) =>
+    [over.x + x * over.width, over.y + y * over.height] as const;
+  await page.mouse.move(...at(from));
+  await page.mouse.down();
+  await page.mouse.move(...at(to), { steps: 4 });
+  await page.mouse.up();
+}
+
+/** Sends the lines of OTLP JSON one by one, as programs do. */
+export async function send(endpoint: string, lines: string) {
+  for (const body of lines.trim().split("\n")) {
+    const headers = { "content-type": "application/json" };
+    const answer = await fetch(`${endpoint}/v1/traces`, { method: "POST", headers, body });
+    if (!answer.ok) throw new Error(`the receiver answers ${answer.status}`);
+  }
+}
+
+/** Opens a live page, and returns it with the address that takes spans. */
+export async function listen(): Promise<Visit & Served & { endpoint: string }> {
+  const served = await serve("--listen=127.0.0.1:0,0");
+  const visited = await visit(served.url);
+  const words = await visited.page.locator(".nothing code").innerText();
+  return { ...served, ...visited, endpoint: words.replace("OTEL_EXPORTER_OTLP_ENDPOINT=", "") };
+}

@@ -18,13 +18,13 @@ export type Range = [number, number];
 
 /** Which requests are meant; all that are set must hold. */
 export interface Selection {
-  /** When they began, in nanoseconds from the beginning. */
+  /** When they began, in microseconds since the Unix epoch. */
   time: Range | null;
   /** How long they took, in nanoseconds. */
   took: Range | null;
-  /** The cause of their verdict. */
-  why: string;
-  /** What sets them apart: the word of an answer. */
+  /** The identity of a node of the call flow that counts them. */
+  step: string;
+  /** The `word` of their finding. */
   answer: string;
   /** What was typed into the filter. */
   find: string;
@@ -54,7 +54,7 @@ export interface View {
   against: Selection | null;
 }
 
-export const EVERYTHING: Selection = { time: null, took: null, why: "", answer: "", find: "" };
+export const EVERYTHING: Selection = { time: null, took: null, step: "", answer: "", find: "" };
 
 export const START: View = {
   selection: EVERYTHING,
@@ -71,8 +71,8 @@ export const START: View = {
 };
 
 export function isEverything(selection: Selection): boolean {
-  const { time, took, why, answer, find } = selection;
-  return !time && !took && !why && !answer && !find.trim();
+  const { time, took, step, answer, find } = selection;
+  return !time && !took && !step && !answer && !find.trim();
 }
 
 export function writeAddress(view: View): string {
@@ -99,12 +99,12 @@ export function writeAddress(view: View): string {
 
 function putSelection(
   put: (key: string, value: string) => void,
-  { time, took, why, answer, find }: Selection,
+  { time, took, step, answer, find }: Selection,
   prefix: string,
 ) {
   if (time) put(`${prefix}time`, time.map(Math.round).join("-"));
   if (took) put(`${prefix}took`, took.map(Math.round).join("-"));
-  put(`${prefix}why`, why);
+  put(`${prefix}step`, step);
   put(`${prefix}answer`, answer);
   put(`${prefix}find`, find.trim());
 }
@@ -132,7 +132,7 @@ function readSelection(word: (key: string) => string, prefix: string): Selection
   return {
     time: readRange(word(`${prefix}time`)),
     took: readRange(word(`${prefix}took`)),
-    why: word(`${prefix}why`),
+    step: word(`${prefix}step`),
     answer: word(`${prefix}answer`),
     find: word(`${prefix}find`),
   };

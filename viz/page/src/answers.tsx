@@ -3,8 +3,7 @@
 import { useMemo, useState } from "preact/hooks";
 import { Choice } from "./choice.tsx";
 import type { Overview } from "./data.ts";
-import { inShownZone } from "./moments.ts";
-import { rowsOf, TAIL } from "./selection.ts";
+import { answersOf, rowsOf, TAIL } from "./selection.ts";
 import type { Store } from "./store.ts";
 import { counted, plain } from "./units.ts";
 
@@ -15,7 +14,9 @@ export function Answers({ store, data }: { store: Store; data: Overview }) {
   const [isWhole, setWhole] = useState(false);
   const tail = useMemo(() => rowsOf(data, TAIL).size, [data]);
   const { answers } = data;
-  const listed = answers.filter((_, rank) => isWhole || rank < FEW || rank === store.finding());
+  const chosen = answersOf(data, store.view.selection.answer).map((it) => it.word);
+  const shown = store.finding();
+  const listed = answers.filter((_, rank) => isWhole || rank < FEW || rank === shown);
 
   return (
     <section class="answers" aria-label="Findings">
@@ -23,9 +24,15 @@ export function Answers({ store, data }: { store: Store; data: Overview }) {
       {answers.length + tail === 0 && <p class="nothing">None</p>}
       <ul>
         {listed.map(({ word, label, headline, summary, size }) => (
-          <Choice key={word} store={store} by="answer" value={word}>
+          <Choice
+            key={word}
+            store={store}
+            by="answer"
+            value={word}
+            isChosen={chosen.includes(word)}
+          >
             <span class="sentence">
-              <b>{plain(label)}:</b> {plain(inShownZone(headline, BigInt(data.base_ns)), 160)}
+              <b>{plain(label)}:</b> {plain(headline, 160)}
             </span>
             <span class="detail">
               {summary[0]}

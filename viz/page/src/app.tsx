@@ -5,6 +5,7 @@ import { EVERYTHING, isEverything, TABS } from "./address.ts";
 import { Answers } from "./answers.tsx";
 import { Breakdown } from "./breakdown.tsx";
 import { Budgets } from "./budget.tsx";
+import { showPicture } from "./choice.tsx";
 import { Common } from "./common.tsx";
 import { Compare } from "./compare.tsx";
 import type { Overview } from "./data.ts";
@@ -16,12 +17,10 @@ import { Headline } from "./headline.tsx";
 import { Heatmap } from "./heatmap.tsx";
 import { Limits } from "./limits.tsx";
 import { Metrics } from "./metrics.tsx";
-import { nextZone } from "./moments.ts";
 import { FindingOverview } from "./overview.tsx";
 import { Request } from "./request.tsx";
-import { slowFirst } from "./selection.ts";
 import type { Store } from "./store.ts";
-import { Table } from "./table.tsx";
+import { sortedRows, Table } from "./table.tsx";
 import { nextTheme } from "./theme.ts";
 import { count, counted, plain } from "./units.ts";
 import { counts } from "./verdict.ts";
@@ -36,7 +35,6 @@ const KEYS: [string, string][] = [
   ["← →", "move the time selection or the chart"],
   ["+ − 0", "zoom the chart"],
   ["t", "light or dark"],
-  ["u", "UTC or local time"],
 ];
 
 export function App({ store }: { store: Store }) {
@@ -60,6 +58,9 @@ export function App({ store }: { store: Store }) {
     return () => removeEventListener("keydown", press);
   });
   const { data, view, fault } = store;
+  const place = `${view.tab} ${view.request}`;
+  const [first] = useState(place);
+  useEffect(() => (place === first ? undefined : showPicture()), [place]);
   const isEmpty = data?.rows.id.length === 0 && data.answers.length === 0;
   return (
     <>
@@ -134,7 +135,7 @@ function Tabs({ store, data }: { store: Store; data: Overview }) {
 
 function Empty({ store }: { store: Store }) {
   const { live } = store.data ?? {};
-  if (!live)
+  if (!live || !store.isLive())
     return (
       <p class="nothing">
         There are no requests in {plain(store.data?.title ?? "")}. For the events of a log, run{" "}
@@ -206,31 +207,28 @@ interface Means {
 
 function key(store: Store, event: KeyboardEvent, means: Means) {
   if (event.ctrlKey || event.metaKey || event.altKey) return;
-  const isTyping = event.target instanceof HTMLInputElement;
+  const target = event.target instanceof Element ? event.target : null;
+  const field = target?.closest<HTMLElement>("input, select, textarea");
   if (event.key === "Escape") {
-    // What is typed stays; the next one closes.
-    if (isTyping) (event.target as HTMLInputElement).blur();
+    // A browser would empty a search box. What is typed stays, and the next Escape closes.
+    event.preventDefault();
+    if (field) field.blur();
     else if (!closeLast()) back(store);
     return;
   }
-  if (isTyping) return;
+  if (field) return;
   const actions: Record<string, () => void> = {
     "/": () => means.filter?.focus(),
     j: () => step(store, 1),
     k: () => step(store, -1),
     c: () => document.querySelector<HTMLButtonElement>(".request [title='c']")?.click(),
     t: means.theme,
-    u: () => {
-      nextZone();
-      store.tell();
-    },
     "?": means.help,
   };
   TABS.forEach(([tab], index) => {
     actions[index] = () => store.go({ tab, request: "", beside: "" });
   });
-  const isOnControl =
-    event.target instanceof Element && event.target.closest("button, a, [role=button]");
+  const isOnControl = target?.closest("button, a, summary, [tabindex]");
   if (event.key === "Enter" && !isOnControl) step(store, 1);
   const action = actions[event.key];
   if (!action) return;
@@ -245,12 +243,12 @@ function back(store: Store) {
   else if (!isEverything(view.selection)) store.select(EVERYTHING);
 }
 
-/** To the next request, slow ones first. */
+/** To the next request, in the order of the table. */
 function step(store: Store, by: number) {
   const { data, view } = store;
   if (!data) return;
   const { id } = data.rows;
-  const sorted = store.rows().rows.slice().sort(slowFirst(data));
+  const sorted = sortedRows(store);
   const now = view.request ? sorted.indexOf(store.row(view.request)) : by > 0 ? -1 : 1;
   const next = sorted[Math.max(0, Math.min(now + by, sorted.length - 1))];
   // Going on from one to the next is no step of its own: the way back leads to the list.

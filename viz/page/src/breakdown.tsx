@@ -68,7 +68,7 @@ export function Breakdown({ store }: { store: Store }) {
           Group by{" "}
           <select
             value={column.key}
-            onChange={(event) => store.go({ by: event.currentTarget.value }, false)}
+            onChange={(event) => store.go({ by: event.currentTarget.value })}
           >
             {columns.map(({ key }) => (
               <option key={key} value={key}>

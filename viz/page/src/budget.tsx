@@ -84,15 +84,17 @@ function Components({ budget, among }: { budget: Budget; among: number }) {
   const rows = budget.rows.slice(0, Math.ceil(MAX_ROWS / among));
   return (
     <ul>
-      {rows.map(({ name, time_ns, findings }) => {
+      {rows.map(({ name, time_ns, after_response_ns, operations, findings }) => {
         const share = time_ns / Math.max(budget.time_ns, 1);
+        const requests = Math.max(operations?.requests ?? budget.requests, 1);
         return (
           <li key={name} title={`${percent(share)} of the time of ${budget.population}`}>
             <span>
+              {after_response_ns > time_ns && "after the response: "}
               {plain(name, 80)}
               {among > 1 && <small> (in {budget.population})</small>}
             </span>
-            <span>{duration(time_ns / Math.max(budget.requests, 1))}</span>
+            <span>{duration((time_ns + after_response_ns) / requests)}</span>
             <svg class="pair" viewBox="0 0 100 6" preserveAspectRatio="none" aria-hidden="true">
               <rect
                 class={findings.length > 0 ? "mine" : "theirs"}

@@ -9,6 +9,7 @@ export function Choice({
   value,
   children,
   beside,
+  isChosen = store.view.selection[by].trim() === value,
 }: {
   store: Store;
   /** The part of the selection that it sets. */
@@ -17,8 +18,8 @@ export function Choice({
   children: ComponentChildren;
   /** What stands in the same line and does something else. */
   beside?: ComponentChildren;
+  isChosen?: boolean;
 }) {
-  const isChosen = store.view.selection[by].trim() === value;
   const choose = () => {
     store.select({ [by]: isChosen ? "" : value });
     if (!isChosen) showPicture();
@@ -34,7 +35,7 @@ export function Choice({
 }
 
 /** In a narrow window the picture is below the lists, where a change would go unnoticed. */
-function showPicture() {
+export function showPicture() {
   const [lists, picture] = ["main > .left", "main > .right"].map((it) =>
     document.querySelector(it),
   );

@@ -4,10 +4,11 @@ import { useEffect, useState } from "preact/hooks";
 import { isEverything } from "./address.ts";
 import { contrast, type Difference } from "./contrast.ts";
 import { others } from "./selection.ts";
+import { weights } from "./series.ts";
 import type { Store } from "./store.ts";
 import { count, percent, plain } from "./units.ts";
 
-let last: { key: string; lines: Difference[] } | null = null;
+let last: { rows: Uint32Array; lines: Difference[] } | null = null;
 
 export function Common({ store }: { store: Store }) {
   const { data, view } = store;
@@ -21,9 +22,18 @@ export function Common({ store }: { store: Store }) {
   if (rows.length === 0 || rows.length === data.rows.id.length) return null;
   // What they were selected by is no news.
   const known = `${view.selection.find} ${view.selection.answer}`;
-  const key = JSON.stringify([view.selection, data.version]);
-  if (last?.key !== key) {
-    last = { key, lines: contrast(data, rows, others(data.rows.id.length, rows), known) };
+  if (last?.rows !== store.rows().rows) {
+    const rest = others(data.rows.id.length, rows);
+    const sum = (some: Uint32Array) =>
+      Math.round(some.reduce((all, row) => all + weights(data)(row), 0));
+    const lines = contrast(data, rows, rest, known).map((line) => ({
+      ...line,
+      with: sum(rows.filter(line.has)),
+      of: sum(rows),
+      othersWith: sum(rest.filter(line.has)),
+      othersOf: sum(rest),
+    }));
+    last = { rows: store.rows().rows, lines };
   }
   return (
     <section class="common" aria-label="What they have in common">

@@ -2,8 +2,9 @@
 
 import { EVERYTHING, isEverything, type Selection } from "./address.ts";
 import type { Overview } from "./data.ts";
-import { period } from "./moments.ts";
-import { others, quantile, type Share, shares, sortedTimes } from "./selection.ts";
+import { period, relative } from "./moments.ts";
+import { answersOf, others } from "./selection.ts";
+import { meanTimes, summarize } from "./series.ts";
 import type { Store } from "./store.ts";
 import { count, duration, plain } from "./units.ts";
 
@@ -16,9 +17,9 @@ export function Compare({ store }: { store: Store }) {
   const rest = view.against
     ? store.find("against", view.against).rows
     : others(data.rows.id.length, rows);
-  const [mine, theirs] = [shares(data, work, rows), shares(data, work, rest)];
+  const [mine, theirs] = [meanTimes(data, work, rows), meanTimes(data, work, rest)];
   const lines = mine
-    .map((share, op) => ({ op, ...perRequest(share, rows.length, theirs[op], rest.length) }))
+    .map((ns, op) => ({ op, mine: ns, theirs: theirs[op] ?? 0 }))
     .filter((line) => line.mine > 0 || line.theirs > 0)
     .sort((a, b) => Math.abs(b.mine - b.theirs) - Math.abs(a.mine - a.theirs))
     .slice(0, MAX_LINES);
@@ -123,16 +124,12 @@ export function Compare({ store }: { store: Store }) {
   );
 }
 
-function perRequest(mine: Share, of: number, theirs: Share | undefined, othersOf: number) {
-  return { mine: mine.ns / Math.max(of, 1), theirs: (theirs?.ns ?? 0) / Math.max(othersOf, 1) };
-}
-
-function describe(data: Overview, { time, took, why, answer, find }: Selection): string {
+function describe(data: Overview, { time, took, step, answer, find }: Selection): string {
   const base = BigInt(data.base_ns);
   const words = [
-    data.answers.find((it) => it.word === answer)?.headline,
-    data.whys.find((it) => it.cause === why)?.title,
-    time && period(base, time),
+    answersOf(data, answer)[0]?.headline,
+    step,
+    time && period(base, relative(base, time)),
     took && `${duration(took[0])} to ${duration(took[1])}`,
     find,
   ];
@@ -150,14 +147,14 @@ function Side({
   data: Overview;
   rows: Uint32Array;
 }) {
-  const times = sortedTimes(data, rows);
+  const { requests, p50, p99 } = summarize(data, rows);
   return (
     <div class={`side ${name}`}>
       <b>{name}</b> {plain(words, 120)}
       <span class="detail">
         {rows.length === 0
           ? "none"
-          : `${count(rows.length)} · p50 ${duration(quantile(times, 0.5))} · p99 ${duration(quantile(times, 0.99))}`}
+          : `${count(requests)} · p50 ${duration(p50)} · p99 ${duration(p99)}`}
       </span>
     </div>
   );

@@ -21,6 +21,7 @@ export interface Difference {
   othersOf: number;
   /** What goes along with it. */
   along: string[];
+  has: (row: number) => boolean;
 }
 
 /** How many times the usual scatter a difference must be. */
@@ -47,7 +48,6 @@ const SAME = 0.9;
 
 interface Candidate extends Difference {
   lead: number;
-  has: (row: number) => boolean;
 }
 
 /** `known` is the filter that the rows were selected by: what it says is no news. */

@@ -59,6 +59,8 @@ export interface Rows {
   id: string[];
   at: number[];
   took: number[];
+  /** The median of its read mode or operation; 0 if that is unknown. */
+  median: number[];
   op: number[];
   /** Its verdict, an index into `whys`; -1 where nothing was wrong. */
   why: number[];
@@ -105,7 +107,7 @@ export interface Limit {
 export interface Answer {
   /** The places at fault, the most suspect first. */
   at_fault: { kind: string; name: string }[];
-  /** What it is about, the same from run to run: `attribute region=eu-2`. */
+  /** Its cause, its subject and its places, which stay while data arrives: `disk_sync||store 2`. */
   word: string;
   /** The kind of finding: `regression`, `N+1`, `stall`. */
   label: string;
@@ -187,7 +189,6 @@ export interface Work {
   op: number[];
   /** Nanoseconds on the critical path. */
   ns: number[];
-  calls: number[];
   stacks: Stacks;
 }
 
@@ -210,44 +211,25 @@ export interface Chart {
   width: number;
   height: number;
   boxes: ChartBox[];
-  clusters: ChartCluster[];
-  arrows: ChartArrow[];
+  /** On a live page, the trace ID of each row that its boxes name. */
+  ids?: string[];
   /** The chart as `raftlens draw` writes it. */
   svg: string;
 }
 
 export interface ChartBox {
   title: string;
-  /** The title as it stands in the box. */
-  lines: string[];
   service: string;
   /** How many operations are folded into it; 0 for a box that is one. */
   folded: number;
-  /** The name by which a collapsed group is expanded. */
+  /** The name by which it is selected or, if it is a collapsed group, expanded. */
   identity: string;
-  ops: number[];
+  /** The rows that it counts, each as how far it is from the one before. */
+  rows: number[];
   x: number;
   y: number;
   w: number;
   h: number;
-}
-
-export interface ChartCluster {
-  title: string;
-  x: number;
-  y: number;
-  w: number;
-  h: number;
-}
-
-export interface ChartArrow {
-  from: number;
-  to: number;
-  kind: "call" | "handover";
-  count: number;
-  failed: number;
-  /** The way, as the `d` of an SVG path. */
-  d: string;
 }
 
 /** One request, span by span. Times are in nanoseconds from its start. */
@@ -255,7 +237,7 @@ export interface Timeline extends Bars {
   id: string;
   start_ns: string;
   took: number;
-  /** What was waited for at each moment, in the words of the read path: wait, from, to. */
+  /** Its waits, or the steps of its critical path and its queue waits: name, from, to. */
   waits: [string, number, number][];
   /** The functions that ran, where the bars above are what it waited for. */
   recorded?: Bars;
@@ -303,6 +285,8 @@ export interface TimelineSpan {
   at: number;
   took: number;
   failed: boolean;
+  /** Whether the verdict of the request is about it. */
+  is_cause?: boolean;
   /** The wait state that it stands for, named as in `waits`. */
   wait?: string;
   attributes: [string, string][];
@@ -332,14 +316,25 @@ export interface Budget {
   requests: number;
   slow: number;
   failed: number;
+  slow_and_failed: number;
   p50_ns: number | null;
   p99_ns: number | null;
   /** The time of all requests, and its components, the most important first. */
   time_ns: number;
-  rows: { name: string; time_ns: number; findings: number[] }[];
+  rows: BudgetRow[];
   /** How the reads were served, and why most missed the lease, if they did. */
   read_modes?: { name: string; reads: number; p50_ns: number; p99_ns: number }[];
   lease_misses?: { reason: string; help: string };
+}
+
+export interface BudgetRow {
+  name: string;
+  time_ns: number;
+  /** The time of a queue wait that nobody who waits for a response sees. */
+  after_response_ns: number;
+  /** The requests of the operations that have this step. */
+  operations?: { requests: number } | null;
+  findings: number[];
 }
 
 /** The incident timeline of a finding, as `raftlens slow -o` draws it. Positions are in pixels. */

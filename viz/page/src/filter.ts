@@ -133,7 +133,7 @@ function term(words: string, sources: Sources, found: Filter): Test | null {
     case "since":
     case "until":
     case "last":
-      return time(own, value, data, found);
+      return time(own, how, value, data, found);
     case "calls":
       return calls(value, how, sources, found);
     case "service":
@@ -171,7 +171,17 @@ function number(
 }
 
 /** `since=14:02`, `until=14:10`, and `last=15min`, which moves along with what comes. */
-function time(key: string, value: string, data: Overview, found: Filter): Test | null {
+function time(
+  key: string,
+  how: Comparison,
+  value: string,
+  data: Overview,
+  found: Filter,
+): Test | null {
+  if (how !== "=") {
+    found.fault = `${key}${how}${value}: expected ${key}=${value}`;
+    return () => false;
+  }
   const { at } = data.rows;
   const length = key === "last" ? parseDuration(value) : null;
   const wanted =
@@ -205,6 +215,10 @@ function attribute(
   found.needsValues = true;
   if (!values) return null;
   const known = values.key(key);
+  if (!known && key.toLowerCase() === "status") {
+    found.fault = `status${how}${value}: expected error or ok`;
+    return () => false;
+  }
   if (!known) {
     const like = alike(key, [...values.names(), ...OWN]);
     const hint = like.length > 0 ? `; there is ${list(like)}` : "";

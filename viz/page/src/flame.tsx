@@ -2,7 +2,7 @@
 
 import { useMemo, useState } from "preact/hooks";
 import { useEscape } from "./escape.ts";
-import { byOperation, type Frame, frames } from "./series.ts";
+import { byOperation, type Frame, frames, summarize } from "./series.ts";
 import { type Field, Sortable } from "./sortable.tsx";
 import type { Store } from "./store.ts";
 import { count, duration, percent, plain } from "./units.ts";
@@ -60,8 +60,8 @@ export function Flame({ store }: { store: Store }) {
     <section class="panel flame" aria-label="Flame graph">
       <p class="tools">
         <span class="detail">
-          Critical paths of {count(rows.length)} requests ({words}). Width is total time, orange is
-          self time; click to zoom.
+          Critical paths of {count(summarize(data, rows).requests)} requests ({words}). Width is
+          total time, orange is self time; click to zoom.
         </span>
         {root >= 0 && (
           <button type="button" title="Escape" onClick={() => setZoomed(-1)}>

@@ -2,23 +2,19 @@
 
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Chart, ChartBox } from "./data.ts";
-import { condition } from "./filter.ts";
-import { useLoaded } from "./loaded.ts";
 import { dataUrl } from "./picture.tsx";
 import type { Store } from "./store.ts";
-import { plain } from "./units.ts";
+import { counted, plain } from "./units.ts";
 
 const ZOOM = 1.25;
 /** At this scale the measurements of a node, which have 10.5 px, are shown with 9 px. */
 const READABLE = 0.86;
 /** Room around the whole chart, in pixels. */
 const MARGIN = 8;
-/** Starts the identity of a node at which reads leave the map. */
-const EXIT = "exit after ";
 
 export function Flow({ store }: { store: Store }) {
   const { open } = store.view;
-  const chart = useLoaded(store, open, () => store.source.chart(open));
+  const chart = store.chart();
   const image = useMemo(() => dataUrl("image/svg+xml", chart?.svg ?? ""), [chart]);
   const [find, setFind] = useState("");
   if (!chart) return <p class="nothing">{chart === null ? "Nothing to draw." : "Drawing…"}</p>;
@@ -35,12 +31,12 @@ export function Flow({ store }: { store: Store }) {
           onInput={(event) => setFind(event.currentTarget.value)}
         />
         {open !== "*" && chart.boxes.some((box) => box.folded > 0) && (
-          <button type="button" onClick={() => store.go({ open: "*" })}>
+          <button type="button" onClick={() => expand(store, "*")}>
             Expand all
           </button>
         )}
         {open !== "" && (
-          <button type="button" onClick={() => store.go({ open: "" })}>
+          <button type="button" onClick={() => expand(store, "")}>
             Collapse
           </button>
         )}
@@ -53,40 +49,30 @@ export function Flow({ store }: { store: Store }) {
         chart={chart}
         image={image}
         find={find.trim().toLowerCase()}
+        chosen={store.view.selection.step}
         onChoose={(box) => choose(store, box)}
       />
     </section>
   );
 }
 
-/** Expands a collapsed group, or selects the failed requests, or those of an operation or a wait. */
-function choose(store: Store, box: ChartBox) {
-  if (box.folded > 0) return store.go({ open: box.identity });
-
-  if (box.identity.startsWith(EXIT) && box.title.endsWith("failed"))
-    return store.toggle("status=error");
-
-  const op = store.data?.ops[box.ops[0] ?? -1];
-  if (op)
-    store.toggle(
-      condition("calls", box.ops.length > 1 ? box.title : `${op.service} ${op.name}`.trim()),
-    );
-  else if (box.service) store.toggle(JSON.stringify(box.title));
+/** Expands a collapsed group, or selects the requests that a node counts. */
+function choose(store: Store, { folded, identity }: ChartBox) {
+  if (folded > 0) return expand(store, identity);
+  store.select({ step: store.view.selection.step === identity ? "" : identity });
 }
 
-/** What the chart begins with: called by nothing, and calling most. */
-function rootOf({ boxes, arrows }: Chart): ChartBox | undefined {
-  const called = new Set(arrows.filter((it) => it.from !== it.to).map((it) => it.to));
-  const calls = boxes.map(() => 0);
-  for (const { from, count } of arrows) calls[from] = (calls[from] ?? 0) + count;
-  const first = calls.map((count, box) => (called.has(box) ? -1 : count));
-  return boxes[first.indexOf(Math.max(...first))];
+/** Another chart has other nodes. */
+function expand(store: Store, open: string) {
+  store.go({ open, selection: { ...store.view.selection, step: "" } });
 }
 
 interface CanvasProps {
   chart: Chart;
   image: string;
   find: string;
+  /** The identity of the selected node. */
+  chosen: string;
   onChoose: (box: ChartBox) => void;
 }
 
@@ -96,7 +82,7 @@ interface Frame {
   scale: number;
 }
 
-function Canvas({ chart, image, find, onChoose }: CanvasProps) {
+function Canvas({ chart, image, find, chosen, onChoose }: CanvasProps) {
   const place = useRef<HTMLDivElement>(null);
   const [frame, setFrame] = useState<Frame | null>(null);
   const isFound = (box: ChartBox) =>
@@ -131,7 +117,7 @@ function Canvas({ chart, image, find, onChoose }: CanvasProps) {
   const begin = () => {
     fit();
     const { clientWidth: width, clientHeight: height } = place.current ?? document.body;
-    const root = rootOf(chart);
+    const [root] = chart.boxes;
     setFrame((old) => {
       if (!old || !root || old.scale >= READABLE) return old;
       const along = (middle: number, size: number, room: number) => {
@@ -217,12 +203,16 @@ function Canvas({ chart, image, find, onChoose }: CanvasProps) {
               height={box.h}
               rx="4"
               role="button"
-              tabIndex={0}
+              tabindex={0}
+              aria-pressed={box.identity === chosen}
               onFocus={() => reveal(box)}
               onClick={() => held.current?.isDrag || onChoose(box)}
               onKeyDown={(event) => event.key === "Enter" && onChoose(box)}
             >
-              <title>{plain(box.title)}</title>
+              <title>
+                {plain(box.title)}
+                {box.folded === 0 && `: ${counted(box.rows.length, "request")}`}
+              </title>
             </rect>
           ))}
         </g>

@@ -1,10 +1,10 @@
 /** What is shown, the filter, and what concerns the whole page. */
 
 import type { RefObject } from "preact";
-import { EVERYTHING, isEverything, type Selection } from "./address.ts";
+import { EVERYTHING, isEverything, type Selection, writeAddress } from "./address.ts";
 import type { Overview } from "./data.ts";
 import { condition, end, terms } from "./filter.ts";
-import { hasOwnZone, nextZone, period, range, zone } from "./moments.ts";
+import { period, relative } from "./moments.ts";
 import type { Store } from "./store.ts";
 import { count, counted, duration, parseDuration, plain } from "./units.ts";
 import { counts } from "./verdict.ts";
@@ -60,7 +60,7 @@ export function Header({ store, filter, onTheme, onHelp }: Props) {
         )}
       </div>
       <nav class="tools" aria-label="Page">
-        {data?.live && (
+        {store.isLive() && (
           <button
             type="button"
             class="live"
@@ -70,10 +70,10 @@ export function Header({ store, filter, onTheme, onHelp }: Props) {
             {store.isPaused ? "▶ Resume" : "⏸ Pause"}
           </button>
         )}
-        {source.saveAs && (
-          <a class="button" href={source.saveAs} download>
+        {source.file && (
+          <button type="button" onClick={() => save(store).catch((error) => store.fail(error))}>
             Save
-          </a>
+          </button>
         )}
         <button
           type="button"
@@ -96,10 +96,18 @@ export function Header({ store, filter, onTheme, onHelp }: Props) {
   );
 }
 
-/** What was selected by dragging. */
-function area(data: Overview, { time, took }: Selection): string {
+async function save({ source, view }: Store) {
+  if (!source.file) return;
+  const href = URL.createObjectURL(await source.file(writeAddress(view)));
+  Object.assign(document.createElement("a"), { href, download: "report.html" }).click();
+}
+
+/** What was selected in a picture. */
+function area(data: Overview, { time, took, step }: Selection): string {
+  const base = BigInt(data.base_ns);
   const words = [
-    time && period(BigInt(data.base_ns), time),
+    plain(step, 40),
+    time && period(base, relative(base, time)),
     took && `${duration(took[0])} to ${duration(took[1])}`,
   ];
   return words.filter(Boolean).join(", ");
@@ -113,23 +121,7 @@ function Counts({ store, data }: { store: Store; data: Overview }) {
   const limits = data.limits.slice(0, 8).map((it) => `${it.what}: ≥ ${duration(it.from)}`);
   return (
     <p class="counts">
-      {range(base, [0, end(data)])}{" "}
-      {hasOwnZone(base) ? (
-        <button
-          type="button"
-          class="link"
-          title="UTC or local time (u)"
-          onClick={() => {
-            nextZone();
-            store.tell();
-          }}
-        >
-          {zone(base)}
-        </button>
-      ) : (
-        zone(base)
-      )}{" "}
-      · {data.all && !data.streamed && "a sample of "}
+      {period(base, [0, end(data)])} · {data.all && !data.streamed && "a sample of "}
       {countedRequests(data, requests)} ·{" "}
       <button
         type="button"
@@ -164,7 +156,7 @@ function Last({ store, data }: { store: Store; data: Overview }) {
   const known = terms(store.view.selection.find);
   const chosen = known.find((it) => it.startsWith("last="))?.slice("last=".length) ?? "";
   const all = end(data);
-  const useful = LAST.filter((it) => data.live || (parseDuration(it) ?? 0) < all);
+  const useful = LAST.filter((it) => store.isLive() || (parseDuration(it) ?? 0) < all);
   const offered = chosen && !useful.includes(chosen) ? [...useful, chosen] : useful;
   if (offered.length === 0) return null;
   const choose = (length: string) => {

@@ -1,18 +1,17 @@
-/** The selected finding, or else the first of `raftlens slow`. */
+/** The finding of the open request or of the selection, or else the first of `raftlens slow`. */
 
-import { EVERYTHING } from "./address.ts";
+import { EVERYTHING, isEverything } from "./address.ts";
 import type { Overview } from "./data.ts";
-import { inShownZone } from "./moments.ts";
+import { findingOf } from "./selection.ts";
 import type { Store } from "./store.ts";
 import { count, counted, plain } from "./units.ts";
 
 export function Headline({ store, data }: { store: Store; data: Overview }) {
   const answer = data.answers[store.finding()];
   if (!answer) {
-    const hasSlow = data.whys.length > 0 || data.budgets.some((it) => it.population === "requests");
     return (
       <section class="headline none" aria-label="Main finding">
-        <h2>{hasSlow ? "No finding explains the slow requests" : "No slow or failed requests"}</h2>
+        <h2>{withoutFinding(store, data)}</h2>
       </section>
     );
   }
@@ -23,7 +22,6 @@ export function Headline({ store, data }: { store: Store; data: Overview }) {
     rows.length < affected
       ? `${count(rows.length)} of ${counted(affected, "request")}`
       : counted(rows.length, "request");
-  const local = (text: string) => plain(inShownZone(text, BigInt(data.base_ns)));
   const select = () =>
     store.go({
       selection: { ...EVERYTHING, answer: word },
@@ -33,19 +31,27 @@ export function Headline({ store, data }: { store: Store; data: Overview }) {
     });
   // An open request needs the room.
   const isBrief = store.view.request !== "";
+  const { selection } = store.view;
+  const selected = isEverything(selection) || selection.answer ? null : store.rows().rows;
 
   return (
     <section class="headline" aria-label="Main finding">
       <div>
         <h2>
           <b class="kind">{plain(label, 80)}: </b>
-          <span class="sentence">{local(headline)}</span>
+          <span class="sentence">{plain(headline)}</span>
         </h2>
+        {!isBrief && selected && (
+          <p class="detail">
+            It has {count(findingOf(data, selected)[1])} of the{" "}
+            {counted(selected.length, "selected request")}.
+          </p>
+        )}
         {!isBrief && (
           <details class="evidence">
             <summary title="Evidence">{summary.join(" · ")}</summary>
             {evidence.slice(summary.length).map((line) => (
-              <p key={line}>{local(line)}</p>
+              <p key={line}>{plain(line)}</p>
             ))}
           </details>
         )}
@@ -58,4 +64,12 @@ export function Headline({ store, data }: { store: Store; data: Overview }) {
       )}
     </section>
   );
+}
+
+function withoutFinding({ view }: Store, data: Overview): string {
+  if (data.answers.length > 0)
+    return view.request ? "This request is in no finding" : "No selected request is in a finding";
+  return data.whys.length > 0
+    ? "No finding explains the slow requests"
+    : "No slow or failed requests";
 }

@@ -5,7 +5,7 @@ import uPlot from "uplot";
 import type { Range } from "./address.ts";
 import type { Overview } from "./data.ts";
 import { end } from "./filter.ts";
-import { ahead_ms, clock, moment, period, zone } from "./moments.ts";
+import { absolute, clock, moment, period, relative } from "./moments.ts";
 import type { Store } from "./store.ts";
 import { counted, duration, durations } from "./units.ts";
 
@@ -91,10 +91,11 @@ function move(store: Store, event: KeyboardEvent) {
   event.preventDefault();
   const last = Math.max(end(store.data), 1);
   const step = last / 40;
-  const [from, to] = store.view.selection.time ?? (by > 0 ? [-step, 0] : [last, last + step]);
+  const [base, { time }] = [BigInt(store.data.base_ns), store.view.selection];
+  const [from, to] = time ? relative(base, time) : by > 0 ? [-step, 0] : [last, last + step];
   const moved: Range = event.shiftKey ? [from, to + by * step] : [from + by * step, to + by * step];
   const inside: Range = [Math.max(0, moved[0]), Math.min(last, moved[1])];
-  if (inside[0] < inside[1]) store.select({ time: inside }, false);
+  if (inside[0] < inside[1]) store.select({ time: absolute(base, inside) }, !time);
 }
 
 /** Steps of a clock, in milliseconds. */
@@ -109,8 +110,7 @@ export function moments(least_ms: number, most_ms: number, count: number): numbe
   const wide = (most_ms - least_ms) / Math.max(count, 1);
   const day = 86_400_000;
   const step = STEPS_MS.find((ms) => ms >= wide) ?? Math.ceil(wide / day) * day;
-  const ahead = ahead_ms(least_ms);
-  const first = Math.ceil((least_ms + ahead) / step) * step - ahead;
+  const first = Math.ceil(least_ms / step) * step;
   const length = Math.max(0, Math.floor((most_ms - first) / step) + 1);
   return Array.from({ length }, (_, index) => first + index * step);
 }
@@ -194,7 +194,12 @@ class HeatPlot {
       this.ends(),
       place,
     );
-    this.plot.over.addEventListener("click", () => this.clicked());
+    this.plot.over.addEventListener("pointerdown", (down) => {
+      const release = (up: PointerEvent) => {
+        if (Math.hypot(up.x - down.x, up.y - down.y) < 3) this.clicked();
+      };
+      addEventListener("pointerup", release, { once: true });
+    });
     this.resize = new ResizeObserver(() => this.plot.setSize(this.size()));
     this.resize.observe(place);
   }
@@ -219,8 +224,7 @@ class HeatPlot {
     const { request, beside, selection } = this.store.view;
     const { theme } = document.documentElement.dataset;
     const { rows } = this.store.rows();
-    const now = zone(BigInt(this.data.base_ns));
-    const shown = JSON.stringify([this.data.version, request, beside, selection, theme, now]);
+    const shown = JSON.stringify([this.data.version, request, beside, selection, theme]);
     if (shown === this.shown && rows === this.rows) return;
     const isSame = JSON.parse(this.shown || "[]")[0] === this.data.version;
     this.shown = shown;
@@ -393,8 +397,8 @@ class HeatPlot {
     const { over } = this.plot;
     const whole = { left: 0, top: 0, width: over.clientWidth, height: over.clientHeight };
     if (time) {
-      whole.left = this.plot.valToPos(this.base_ms + time[0] / 1e6, "x");
-      whole.width = this.plot.valToPos(this.base_ms + time[1] / 1e6, "x") - whole.left;
+      whole.left = this.plot.valToPos(time[0] / 1e3, "x");
+      whole.width = this.plot.valToPos(time[1] / 1e3, "x") - whole.left;
     }
     if (took) {
       whole.top = this.plot.valToPos(took[1], "y");
@@ -412,7 +416,7 @@ class HeatPlot {
     const ns = (x: number) => Math.max(0, (this.plot.posToVal(x, "x") - this.base_ms) * 1e6);
     const time: Range | null = isWhole(width, over.clientWidth)
       ? null
-      : [Math.floor(ns(left)), Math.ceil(ns(left + width))];
+      : absolute(BigInt(this.data.base_ns), [ns(left), ns(left + width)]);
     const took: Range | null = isWhole(height, over.clientHeight)
       ? null
       : [
@@ -442,7 +446,6 @@ class HeatPlot {
 
   /** A click that is no drag opens the slowest request under it. */
   private clicked() {
-    if (this.plot.select.width >= 3 || this.plot.select.height >= 3) return;
     const cell = this.under();
     const id = cell && this.data.rows.id[cell.slowest];
     if (id) this.store.go({ request: id, beside: "" });

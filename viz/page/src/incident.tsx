@@ -4,6 +4,7 @@ import { useMemo, useState } from "preact/hooks";
 import type { Range } from "./address.ts";
 import type { Incident, Overview } from "./data.ts";
 import { condition, isSameId, terms } from "./filter.ts";
+import { absolute, relative } from "./moments.ts";
 import { dataUrl } from "./picture.tsx";
 import type { Store } from "./store.ts";
 import { plain } from "./units.ts";
@@ -24,11 +25,11 @@ export function IncidentTimeline({ store, data, incident, shown, onShow }: Props
   const [drag, setDrag] = useState<Range | null>(null);
   const image = useMemo(() => dataUrl("image/svg+xml", incident.svg), [incident]);
   const { width, height, plot, dots, lanes } = incident;
-  const { time, find } = store.view.selection;
+  const { selection } = store.view;
+  const base = BigInt(data.base_ns);
+  const time = selection.time && relative(base, selection.time);
 
-  const [from = 0, to = 0] = incident.time_ns.map((ns) =>
-    Number(BigInt(ns) - BigInt(data.base_ns)),
-  );
+  const [from = 0, to = 0] = incident.time_ns.map((ns) => Number(BigInt(ns) - base));
   const nsPerPixel = Math.max(to - from, 1) / (plot[1] - plot[0]);
   const timeAt = (x: number) => Math.max(0, from + (x - plot[0]) * nsPerPixel);
   const band = drag ?? time?.map((ns) => plot[0] + (ns - from) / nsPerPixel);
@@ -38,7 +39,8 @@ export function IncidentTimeline({ store, data, incident, shown, onShow }: Props
     setDrag(null);
     if (!drag) return;
     if (Math.abs(x - drag[0]) > REACH) {
-      return store.select({ time: [timeAt(Math.min(x, drag[0])), timeAt(Math.max(x, drag[0]))] });
+      const period: Range = [timeAt(Math.min(x, drag[0])), timeAt(Math.max(x, drag[0]))];
+      return store.select({ time: absolute(base, period) });
     }
 
     const distance = ([dotX, dotY]: Incident["dots"][number]) => Math.hypot(dotX - x, dotY - y);
@@ -77,9 +79,9 @@ export function IncidentTimeline({ store, data, incident, shown, onShow }: Props
             width={width}
             height={h}
             role="button"
-            tabIndex={0}
+            tabindex={0}
             aria-label={plain(name)}
-            aria-pressed={terms(find).includes(condition(key, value))}
+            aria-pressed={terms(selection.find).includes(condition(key, value))}
             onKeyDown={(event) => event.key === "Enter" && store.toggle(condition(key, value))}
           />
         ))}

@@ -1,6 +1,5 @@
 import { render } from "preact";
 import { App } from "./app.tsx";
-import { rememberZone } from "./moments.ts";
 import { findSource } from "./source.ts";
 import { Store } from "./store.ts";
 import { rememberTheme } from "./theme.ts";
@@ -8,7 +7,6 @@ import { rememberTheme } from "./theme.ts";
 const place = document.getElementById("app");
 if (place) {
   rememberTheme();
-  rememberZone();
   place.textContent = "";
   const store = new Store(findSource());
   render(<App store={store} />, place);

@@ -7,7 +7,7 @@ import { IncidentTimeline } from "./incident.tsx";
 import { useLoaded } from "./loaded.ts";
 import { dataUrl } from "./picture.tsx";
 import { TraceLink, useTimeline } from "./request.tsx";
-import { rowsOf, slowFirst } from "./selection.ts";
+import { rowsOf, slowFirst, TAIL } from "./selection.ts";
 import type { Store } from "./store.ts";
 import { count, duration, plain } from "./units.ts";
 
@@ -20,7 +20,7 @@ const RAFT_REQUESTS = new Map([
 ]);
 
 export function FindingOverview({ store, data }: { store: Store; data: Overview }) {
-  const finding = store.finding();
+  const finding = Math.max(store.finding(), 0);
   const incident = useLoaded(store, finding, () => store.source.incident(finding));
   const ids = useMemo(() => examples(store, data), [data, store.rows()]);
 
@@ -45,12 +45,11 @@ export function FindingOverview({ store, data }: { store: Store; data: Overview 
 function examples(store: Store, data: Overview): string[] {
   const answer = data.answers[store.finding()];
   const example = answer?.example ?? -1;
+  const { selection } = store.view;
   const isOfFinding =
-    answer &&
-    isEverything({ ...store.view.selection, answer: "" }) &&
-    ["", answer.word].includes(store.view.selection.answer);
+    answer && isEverything({ ...selection, answer: "" }) && selection.answer !== TAIL;
   const rows = isOfFinding
-    ? [...rowsOf(data, answer.word).add(example)]
+    ? [...rowsOf(data, selection.answer || answer.word).add(example)]
     : [...store.subject().rows];
 
   const order = slowFirst(data);

@@ -2,11 +2,11 @@
 
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { COLORS, colorClass } from "./colors.ts";
-import type { Answer, Overview, Timeline, Verdict } from "./data.ts";
-import { inShownZone, moment } from "./moments.ts";
+import type { Answer, Timeline, Verdict } from "./data.ts";
+import { moment } from "./moments.ts";
 import { Names } from "./names.ts";
 import { Picture } from "./picture.tsx";
-import { rowsOf } from "./selection.ts";
+import { findingOf } from "./selection.ts";
 import { Copied } from "./span.tsx";
 import type { Store } from "./store.ts";
 import { FailedMark } from "./table.tsx";
@@ -23,7 +23,7 @@ export function Request({ store }: { store: Store }) {
   const { request, beside } = store.view;
   const first = useTimeline(store, request);
   const second = useTimeline(store, beside);
-  const longest = Math.max(first.timeline?.took ?? 0, second.timeline?.took ?? 0);
+  const longest = Math.max(lengthOf(first.timeline), lengthOf(second.timeline));
   const colors = useMemo(
     () => order([first.timeline, second.timeline]),
     [first.timeline, second.timeline],
@@ -37,6 +37,12 @@ export function Request({ store }: { store: Store }) {
       )}
     </section>
   );
+}
+
+/** Returns the time up to its response or, if that has made it slow, up to the end of a queue wait. */
+function lengthOf(timeline: Timeline | null): number {
+  if (!timeline?.verdict) return timeline?.took ?? 0;
+  return timeline.waits.reduce((end, [, , to]) => Math.max(end, to), timeline.took);
 }
 
 interface Loaded {
@@ -61,7 +67,7 @@ export function useTimeline(store: Store, id: string): Loaded {
     return () => {
       isWanted = false;
     };
-  }, [store, id]);
+  }, [store, id, store.data?.version]);
   return loaded.id === id ? loaded : { id, timeline: null, state: "loading" };
 }
 
@@ -94,7 +100,7 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
   const close = () =>
     isFirst ? store.close({ request: view.beside, beside: "" }) : store.close({ beside: "" });
   const limit_ns = data?.rows.slow[row] ? limitOf(data, row) : null;
-  const finding = data?.answers.find((it) => it.example === row || rowsOf(data, it.word).has(row));
+  const finding = data?.answers[findingOf(data, [row])[0]];
   const diagram = view.sequence ? timeline?.sequence : undefined;
   return (
     <article>
@@ -137,7 +143,7 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
               type="button"
               aria-pressed={view.lanes}
               title="Show concurrent requests, in a lane per process"
-              onClick={() => store.go({ lanes: !view.lanes }, false)}
+              onClick={() => store.go({ lanes: !view.lanes })}
             >
               Processes
             </button>
@@ -158,7 +164,7 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
       {timeline && diagram && <Picture name={`trace-${timeline.id}`} {...diagram} />}
       {timeline && !diagram && (
         <>
-          {data && <Reason data={data} finding={finding} verdict={timeline.verdict} />}
+          <Reason finding={finding} verdict={timeline.verdict} />
           <Waits timeline={timeline} longest={longest} colors={colors} />
           {bars && (
             <Spans
@@ -167,7 +173,6 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
               trace={timeline.id}
               bars={bars}
               longest={longest}
-              cause={timeline.verdict?.cause ?? ""}
               colors={colors}
               lanes={view.lanes ? timeline.lanes : []}
               culprit={finding?.culprit}
@@ -179,13 +184,17 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
   );
 }
 
-/** Opens the median normal request of the same operation below this one. */
+/** Opens the median normal request of the same operation and read mode below this one. */
 function Compare({ store, row }: { store: Store; row: number }) {
   const { data } = store;
   if (!data || row < 0) return null;
-  const { op, took, why, kept, id } = data.rows;
+  const { op, median, took, why, kept, id } = data.rows;
   const isUsual = (it: number) =>
-    op[it] === op[row] && why[it] === -1 && kept[it] === 1 && it !== row;
+    op[it] === op[row] &&
+    median[it] === median[row] &&
+    why[it] === -1 &&
+    kept[it] === 1 &&
+    it !== row;
   // Such as in a log, which tells of slow requests only.
   if (!id.some((_, it) => isUsual(it))) return null;
   const open = () => {
@@ -201,17 +210,17 @@ function Compare({ store, row }: { store: Store; row: number }) {
 }
 
 interface ReasonProps {
-  data: Overview;
   /** The finding of `raftlens slow` that the request is part of. */
   finding: Answer | undefined;
   verdict: Verdict | null;
 }
 
-function Reason({ data, finding, verdict }: ReasonProps) {
-  const headline = finding && inShownZone(finding.headline, BigInt(data.base_ns));
+function Reason({ finding, verdict }: ReasonProps) {
   const [first, ...evidence] = [
     // The verdict on a Raft request is its own instance of the finding, with its own place.
-    ...(finding && finding.label !== verdict?.cause ? [`${finding.label}: ${headline}`] : []),
+    ...(finding && finding.label !== verdict?.cause
+      ? [`${finding.label}: ${finding.headline}`]
+      : []),
     ...(verdict ? [verdict.sentence, ...verdict.evidence] : []),
   ];
   const help = finding?.help[0] ?? verdict?.next;
@@ -237,7 +246,7 @@ function Waits({
   longest,
   colors,
 }: Pick<OneProps, "longest" | "colors"> & { timeline: Timeline }) {
-  const parts = coarse(waitsOf(timeline), timeline.took);
+  const parts = coarse(waitsOf(timeline), lengthOf(timeline));
   if (parts.length === 0) return null;
   const names = new Names(parts.map(([name]) => name));
   const sums = sumsOf([timeline]);
@@ -262,7 +271,7 @@ function Waits({
             <span key={name}>
               <i class={look(name)} />
               {plain(names.cut(name, 60))} <b>{duration(sums.get(name) ?? 0)}</b>{" "}
-              {percent((sums.get(name) ?? 0) / Math.max(timeline.took, 1))}
+              {percent((sums.get(name) ?? 0) / Math.max(lengthOf(timeline), 1))}
             </span>
           ))}
       </figcaption>
@@ -306,14 +315,9 @@ function order(timelines: (Timeline | null)[]): string[] {
     .filter(matters);
 }
 
-/** The waits of a read; of any other request the operations on its critical path. */
-function waitsOf(timeline: Timeline): [string, number, number][] {
-  if (timeline.waits.length > 0) return timeline.waits;
-  const name = (at: number) => {
-    const span = timeline.spans[at];
-    return `${span?.service ?? ""} ${span?.name ?? ""}`.trim();
-  };
-  return timeline.path.map(([span, from, to]) => [name(span), from, to]);
+function waitsOf(timeline: Timeline): Timeline["waits"] {
+  const length = lengthOf(timeline);
+  return timeline.waits.filter(([, , to]) => to <= length);
 }
 
 /** Where two requests differ, what makes most of the difference first. */

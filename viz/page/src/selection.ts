@@ -1,8 +1,9 @@
-/** From what is asked for to the rows that are meant, and what their time went to. */
+/** From a selection to its rows. */
 
 import { isEverything, type Selection } from "./address.ts";
-import type { Overview, Work } from "./data.ts";
+import type { Answer, Chart, Overview } from "./data.ts";
 import { filter, type Sources } from "./filter.ts";
+import { relative } from "./moments.ts";
 
 export interface Selected {
   rows: Uint32Array;
@@ -13,30 +14,33 @@ export interface Selected {
   needsValues: boolean;
 }
 
-export function select(sources: Sources, selection: Selection): Selected {
-  const { rows, whys } = sources.data;
-  const { time, took, why, answer, find } = selection;
-  // A cause may be gone from a page that is live, or be of another file.
-  const cause = why ? whys.findIndex((it) => it.cause === why) : -1;
-  const isGone = why !== "" && cause < 0;
-  const answered = answer ? rowsOf(sources.data, answer) : null;
+/** `chart` is needed only for a step, and is `undefined` while it loads. */
+export function select(sources: Sources, selection: Selection, chart?: Chart | null): Selected {
+  const { data } = sources;
+  const { rows } = data;
+  const { took, step, answer, find } = selection;
+  const time = selection.time && relative(BigInt(data.base_ns), selection.time);
+  const answered = answer ? rowsOf(data, answer) : null;
+  const box = chart?.boxes.find((it) => it.identity === step);
+  const passed = step ? rowsOfStep(data, box?.rows ?? [], chart?.ids) : null;
   const found = filter(find, sources);
   const all = new Uint32Array(rows.id.length);
   let length = 0;
-  for (let row = 0; row < all.length && !isGone; row++) {
+  for (let row = 0; row < all.length; row++) {
     const at = rows.at[row] ?? 0;
     const ns = rows.took[row] ?? 0;
     if (time && (at < time[0] || at > time[1])) continue;
     if (took && (ns < took[0] || ns > took[1])) continue;
-    if (why && rows.why[row] !== cause) continue;
+    if (passed && !passed.has(row)) continue;
     if (answered && !answered.has(row)) continue;
     if (!found.test(row)) continue;
     all[length++] = row;
   }
   const { needsWork, needsValues } = found;
   let fault = found.fault;
-  if (isGone || (answered?.size === 0 && !sources.data.answers.some((it) => it.word === answer)))
-    fault = "no request has this cause any more";
+  if (answer && answer !== TAIL && answersOf(data, answer).length === 0)
+    fault = "the latest requests do not have this finding";
+  else if (step && chart !== undefined && !box) fault = `the call flow has no step ${step}`;
   else if (length === 0 && !fault && found.terms.length > 1)
     fault = apart(found.terms, rows.id.length);
   return { rows: all.subarray(0, length), fault, needsWork, needsValues };
@@ -63,17 +67,49 @@ function tailRows(data: Overview): Set<number> {
   return found;
 }
 
-/** The requests that an answer is about. */
+/** The finding with this word or, if new data has changed its places, those that share one of them. */
+export function answersOf({ answers }: Overview, word: string): Answer[] {
+  const exact = answers.filter((it) => it.word === word);
+  if (exact.length > 0 || !word) return exact;
+
+  const [cause, subject, ...places] = word.split("|");
+  return answers.filter((answer) => {
+    const [ownCause, ownSubject, ...own] = answer.word.split("|");
+    return ownCause === cause && ownSubject === subject && own.some((it) => places.includes(it));
+  });
+}
+
+/** The requests that a finding is about. */
 export function rowsOf(data: Overview, word: string): Set<number> {
   if (word === TAIL) return tailRows(data);
+  return new Set(answersOf(data, word).flatMap((answer) => decoded(answer.rows)));
+}
 
-  const found = new Set<number>();
+/** The requests that a node counts. `ids` are those of the rows when its chart was drawn. */
+function rowsOfStep(data: Overview, distances: number[], ids?: string[]): Set<number> {
+  if (!ids) return new Set(decoded(distances));
+
+  const length = data.rows.id[0]?.length;
+  const now = new Map(data.rows.id.map((id, row) => [id, row]));
+  return new Set(
+    decoded(distances).flatMap((row) => now.get(ids[row]?.slice(0, length) ?? "") ?? []),
+  );
+}
+
+function decoded(distances: number[]): number[] {
   let row = 0;
-  for (const distance of data.answers.find((it) => it.word === word)?.rows ?? []) {
+  return distances.map((distance) => {
     row += distance;
-    found.add(row);
-  }
-  return found;
+    return row;
+  });
+}
+
+/** Returns the index of the finding that has most of these rows, or -1, and how many it has. */
+export function findingOf(data: Overview, rows: Iterable<number>): [number, number] {
+  const wanted = new Set(rows);
+  const counts = data.answers.map((it) => decoded(it.rows).filter((row) => wanted.has(row)).length);
+  const most = Math.max(0, ...counts);
+  return [most > 0 ? counts.indexOf(most) : -1, most];
 }
 
 /** Whether something was wrong with a request: it was slow, or failed. */
@@ -113,54 +149,4 @@ export function others(count: number, rows: Uint32Array): Uint32Array {
     else rest[length++] = row;
   }
   return rest;
-}
-
-/** What an operation was to some requests. */
-export interface Share {
-  ns: number;
-  calls: number;
-  /** Requests that called it. */
-  requests: number;
-}
-
-/** What each operation took of the time of `rows`. */
-export function shares(data: Overview, work: Work, rows: Uint32Array): Share[] {
-  const all: Share[] = data.ops.map(() => ({ ns: 0, calls: 0, requests: 0 }));
-  for (const row of rows) {
-    const to = work.start[row + 1] ?? 0;
-    for (let at = work.start[row] ?? to; at < to; at++) {
-      const share = all[work.op[at] ?? -1];
-      if (!share) continue;
-      share.ns += work.ns[at] ?? 0;
-      share.calls += work.calls[at] ?? 0;
-      share.requests += 1;
-    }
-  }
-  return all;
-}
-
-/** The value that `share` of all are below, by nearest rank; 0 of none. */
-export function quantile(sorted: Float64Array, share: number): number {
-  const rank = Math.max(1, Math.ceil(share * sorted.length));
-  return asReported(sorted[rank - 1] ?? 0, rank, sorted.length, [
-    sorted[0] ?? 0,
-    sorted.at(-1) ?? 0,
-  ]);
-}
-
-/** Rounds the duration of a rank among `count` as `tracer/model/src/sketch.rs` does, so that a percentile
- * here equals that of `raftlens slow`: to the middle of its bucket, of which a power of two has 64. */
-export function asReported(
-  ns: number,
-  rank: number,
-  count: number,
-  [min, max]: [number, number],
-): number {
-  if (count <= 64 || rank >= count || ns < 128) return ns;
-  const width = 2 ** (Math.floor(Math.log2(ns)) - 6);
-  return Math.min(max, Math.max(min, ns - (ns % width) + Math.floor((width - 1) / 2)));
-}
-
-export function sortedTimes(data: Overview, rows: Uint32Array): Float64Array {
-  return Float64Array.from(rows, (row) => data.rows.took[row] ?? 0).sort();
 }

@@ -1,7 +1,7 @@
-/** Aggregates requests for the metrics, the breakdown and the flame graph. */
+/** Aggregates requests for the metrics, the breakdown, the comparison and the flame graph. */
 
-import type { Column, Overview, Stacks } from "./data.ts";
-import { asReported, isWrong } from "./selection.ts";
+import type { Column, Overview, Stacks, Work } from "./data.ts";
+import { isWrong } from "./selection.ts";
 import { valuesOf } from "./values.ts";
 
 /** Count, errors and latency percentiles of some requests. Times are in nanoseconds. */
@@ -15,10 +15,37 @@ export interface Summary {
   total: number;
 }
 
-/** Summarizes rows by nearest rank. Where normal requests are sampled, each stands for `every`. */
+const weightsOf = new WeakMap<Overview, (row: number) => number>();
+
+/** Returns how many requests each row stands for. Slow and normal ones are sampled apart (stratified). */
+export function weights(data: Overview): (row: number) => number {
+  const known = weightsOf.get(data);
+  if (known) return known;
+
+  const listed = data.rows.id.filter((_, row) => isWrong(data, row)).length;
+  const counted = data.budgets.reduce(
+    (all, it) => all + it.slow + it.failed - it.slow_and_failed,
+    0,
+  );
+  const wrong = data.streamed ? Math.max(counted, listed) : listed;
+  const normal = Math.max(1, (data.requests - wrong) / (data.rows.id.length - listed));
+  const weight = (row: number) => (isWrong(data, row) ? wrong / listed : normal);
+  weightsOf.set(data, weight);
+  return weight;
+}
+
+/** Rounds the duration of a rank among `count` as `tracer/model/src/sketch.rs` does, so that a percentile
+ * here equals that of `raftlens slow`: to the middle of its bucket, of which a power of two has 64. */
+function asReported(ns: number, rank: number, count: number, [min, max]: [number, number]): number {
+  if (count <= 64 || rank >= count || ns < 128) return ns;
+  const width = 2 ** (Math.floor(Math.log2(ns)) - 6);
+  return Math.min(max, Math.max(min, ns - (ns % width) + Math.floor((width - 1) / 2)));
+}
+
+/** Summarizes rows by nearest rank. */
 export function summarize(data: Overview, rows: Iterable<number>): Summary {
   const { took, slow, failed } = data.rows;
-  const weight = (row: number) => (isWrong(data, row) ? 1 : data.every);
+  const weight = weights(data);
   const sorted = [...rows].sort((a, b) => (took[a] ?? 0) - (took[b] ?? 0));
   const sum = (of: (row: number) => number) => sorted.reduce((all, row) => all + of(row), 0);
   const requests = sum(weight);
@@ -32,9 +59,9 @@ export function summarize(data: Overview, rows: Iterable<number>): Summary {
     return asReported(ns(at), seen, requests, [ns(sorted[0]), ns(sorted.at(-1))]);
   };
   return {
-    requests,
-    slow: sum((row) => slow[row] ?? 0),
-    failed: sum((row) => failed[row] ?? 0),
+    requests: Math.round(requests),
+    slow: Math.round(sum((row) => (slow[row] ?? 0) * weight(row))),
+    failed: Math.round(sum((row) => (failed[row] ?? 0) * weight(row))),
     p50: percentile(0.5),
     p95: percentile(0.95),
     p99: percentile(0.99),
@@ -78,6 +105,21 @@ export function byValue(
   }));
 }
 
+/** Returns the mean time of each operation or wait in some requests, in nanoseconds. */
+export function meanTimes(data: Overview, work: Work, rows: Uint32Array): number[] {
+  const weight = weights(data);
+  const requests = rows.reduce((all, row) => all + weight(row), 0);
+  const means = data.ops.map(() => 0);
+  for (const row of rows) {
+    const to = work.start[row + 1] ?? 0;
+    for (let at = work.start[row] ?? to; at < to; at++) {
+      const op = work.op[at] ?? 0;
+      means[op] = (means[op] ?? 0) + ((work.ns[at] ?? 0) * weight(row)) / requests;
+    }
+  }
+  return means;
+}
+
 /** A call stack with its time on the critical paths of some requests, in nanoseconds. */
 export interface Frame {
   /** An index into the result of `frames`; -1 for none. */
@@ -96,7 +138,7 @@ export function frames(data: Overview, stacks: Stacks, rows: Uint32Array): Frame
     return { parent, service, name: wait ?? name, isWait: wait !== undefined, self: 0, total: 0 };
   });
   for (const row of rows) {
-    const weight = isWrong(data, row) ? 1 : data.every;
+    const weight = weights(data)(row);
     const to = stacks.start[row + 1] ?? 0;
     for (let at = stacks.start[row] ?? to; at < to; at++) {
       const frame = all[stacks.frame[at] ?? -1];

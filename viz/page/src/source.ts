@@ -21,8 +21,10 @@ export interface Source {
   incident(finding: number): Promise<Incident | null>;
   /** `null` if the spans of this request are not there. */
   timeline(id: string): Promise<Timeline | null>;
-  /** Where the whole page can be had as a file. */
-  readonly saveAs: string | null;
+  /** Returns the whole page as a file that opens at an address; a file has no such method. */
+  file?(view: string): Promise<Blob>;
+  /** That address, in such a file. */
+  readonly savedView?: string;
 }
 
 export function findSource(): Source {
@@ -32,7 +34,7 @@ export function findSource(): Source {
 /** Data that stands in the page: JSON, packed by gzip, as base64. */
 class Embedded implements Source {
   readonly isFile = true;
-  readonly saveAs = null;
+  readonly savedView = document.querySelector<HTMLMetaElement>("meta[name=view]")?.content ?? "";
   private readonly opened = new Map<string, Promise<unknown>>();
 
   async overview(): Promise<Overview> {
@@ -97,8 +99,11 @@ class Served implements Source {
   readonly isFile = false;
   private readonly token = new URLSearchParams(location.search).get("token");
 
-  get saveAs(): string {
-    return this.address("report.html");
+  async file(view: string): Promise<Blob> {
+    const html = await (await this.fetch("report.html", {})).text();
+    // An address is percent-encoded, but for the `&` between its parts.
+    const meta = view && `<meta name="view" content="${view.replaceAll("&", "&amp;")}">`;
+    return new Blob([html.replace("<title>", () => `${meta}<title>`)], { type: "text/html" });
   }
 
   overview(): Promise<Overview> {
@@ -137,11 +142,19 @@ class Served implements Source {
     return words ? `${path}?${words}` : path;
   }
 
+  private async fetch(path: string, query: Record<string, string | number>): Promise<Response> {
+    const response = await fetch(this.address(path, query)).catch(() => {
+      throw new Error(
+        "raftlens view does not answer, and may have ended. Start it again to go on.",
+      );
+    });
+    if (response.ok || response.status === 404) return response;
+    throw new Error((await response.text()) || response.statusText);
+  }
+
   private async get<T>(path: string, query: Record<string, string | number>): Promise<T | null> {
-    const response = await fetch(this.address(path, query));
-    if (response.status === 204 || response.status === 404) return null;
-    if (!response.ok) throw new Error((await response.text()) || response.statusText);
-    return (await response.json()) as T;
+    const response = await this.fetch(path, query);
+    return response.status === 200 ? ((await response.json()) as T) : null;
   }
 }
 

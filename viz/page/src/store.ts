@@ -2,16 +2,15 @@
 
 import {
   isEverything,
-  type Range,
   readAddress,
   type Selection,
   START,
   type View,
   writeAddress,
 } from "./address.ts";
-import type { Overview, Work } from "./data.ts";
+import type { Chart, Overview, Work } from "./data.ts";
 import { isSameId, terms } from "./filter.ts";
-import { type Selected, type Subject, select, subject } from "./selection.ts";
+import { answersOf, findingOf, type Selected, type Subject, select, subject } from "./selection.ts";
 import type { Everything, Source } from "./source.ts";
 import { Index } from "./values.ts";
 
@@ -29,6 +28,7 @@ interface Found {
   words: string;
   work: Work | null;
   values: Index | null;
+  chart: Chart | null | undefined;
   value: Selected;
 }
 
@@ -45,17 +45,22 @@ export class Store {
 
   private readonly listeners = new Set<() => void>();
   private readonly found = new Map<string, Found>();
+  private readonly charts = new Map<string, { version: number; chart?: Chart | null }>();
   private isAsking = false;
+  /** Whether the last change was a letter in the filter. */
+  private isTyping = false;
   /** Whether the browser is on its way back, which takes a moment. */
   private isLeaving = false;
 
   constructor(readonly source: Source) {
+    if (!location.hash && source.savedView) history.replaceState(null, "", `#${source.savedView}`);
     this.view = readAddress(location.hash);
     addEventListener("popstate", () => {
       if (this.isLeaving) {
         this.isLeaving = false;
         return this.settle();
       }
+      this.isTyping = false;
       this.view = readAddress(location.hash);
       this.tell();
     });
@@ -71,11 +76,14 @@ export class Store {
   }
 
   /** Looks at something else. A step that one would want to take back is a step of the browser's
-   * history; typing, sorting and going on to the next request are not. */
+   * history; a further letter and going on to the next request are not. */
   go(change: Partial<View>, isStep = true) {
     const next = { ...this.view, ...change };
     const [before, after] = [writeAddress(this.view), writeAddress(next)];
     this.view = next;
+    this.isTyping = false;
+    // What has failed is asked for again if this view needs it.
+    if (this.data && !this.isLive()) this.fault = null;
     // Such as a space at the end of the filter; what changes on the way back is written when it has ended.
     if (before === after || this.isLeaving) return this.tell();
     const url = `${location.pathname}${location.search}${after ? `#${after}` : ""}`;
@@ -113,8 +121,15 @@ export class Store {
 
   /** What is typed is one step, however many letters it has. */
   type(find: string) {
-    this.select({ find }, isEverything(this.view.selection) || this.view.request !== "");
-    if (this.view.tab === "overview") this.go({ tab: "requests" }, false);
+    const { selection, tab } = this.view;
+    const shown = { tab: tab === "overview" ? "requests" : tab, request: "", beside: "" } as const;
+    this.go({ selection: { ...selection, find }, ...shown }, !this.isTyping);
+    this.isTyping = true;
+  }
+
+  /** A file keeps the counts of the live page that it was saved from, and does not change. */
+  isLive(): boolean {
+    return this.data?.live !== undefined && !this.source.isFile;
   }
 
   /** Adds a word to the filter, or takes it away. */
@@ -126,10 +141,10 @@ export class Store {
 
   async open() {
     try {
-      this.take(await this.source.overview());
-      const { id } = this.data?.rows ?? { id: [] };
+      this.data = await this.source.overview();
+      const { id } = this.data.rows;
       // Whoever opens one trace wants to see it.
-      if (id.length === 1 && !this.data?.live) this.go({ request: id[0] ?? "" }, false);
+      if (id.length === 1 && !this.isLive()) this.go({ request: id[0] ?? "" }, false);
       this.tell();
       // The first picture does not wait for it.
       const work = await this.source.work();
@@ -138,7 +153,7 @@ export class Store {
       this.fail(error);
     }
     this.tell();
-    if (this.data?.live) this.follow();
+    if (this.isLive()) this.follow();
   }
 
   fail(error: unknown) {
@@ -152,19 +167,6 @@ export class Store {
     this.tell();
     // What it is stopped at can still be searched.
     if (this.isPaused && !this.values) await this.refresh(true);
-  }
-
-  private take(data: Overview) {
-    const base = BigInt(data.base_ns);
-    const { time } = this.view.selection;
-    if (this.data && time) {
-      // Times count from the first request, which may have gone.
-      const moved = Number(base - BigInt(this.data.base_ns));
-      const [from, to] = time.map((it) => Math.max(0, it - moved));
-      const selection = { ...this.view.selection, time: [from ?? 0, to ?? 0] as Range };
-      if (moved) this.view = { ...this.view, selection };
-    }
-    this.data = data;
   }
 
   /** Looks for what has come since, as often as that takes little of the time. */
@@ -185,15 +187,17 @@ export class Store {
     try {
       const version = isKnown ? (this.data?.version ?? null) : null;
       const all = await this.source.everything(version, hasValues);
-      if (this.fault) this.fault = null;
+      const hasRecovered = this.fault !== null;
+      this.fault = null;
       if (all) this.takeAll(all);
-    } catch {
-      this.fail("the command does not answer: it may have ended. What is shown is what was there.");
+      else if (hasRecovered) this.tell();
+    } catch (error) {
+      this.fail(error);
     }
   }
 
   private takeAll({ overview, work, values }: Everything) {
-    this.take(overview);
+    this.data = overview;
     this.work = work;
     this.values = values && new Index(values, overview.rows.id.length);
     this.tell();
@@ -204,7 +208,7 @@ export class Store {
     if (this.isAsking || this.values || !this.data) return;
     this.isAsking = true;
     try {
-      if (this.data.live) await this.refresh(true);
+      if (this.isLive()) await this.refresh(true);
       else this.values = new Index(await this.source.values(), this.data.rows.id.length);
       this.tell();
     } catch (error) {
@@ -218,18 +222,38 @@ export class Store {
     return this.find("selection", this.view.selection);
   }
 
-  /** The index of the finding that is shown: the selected one, or else the first. */
+  /** The index of the finding of the open request or of the selection; -1 if that has none. */
   finding(): number {
-    return Math.max(
-      0,
-      this.data?.answers.findIndex((it) => it.word === this.view.selection.answer) ?? 0,
-    );
+    const { data, view } = this;
+    if (!data) return -1;
+    if (view.request) return findingOf(data, [this.row(view.request)])[0];
+    if (isEverything(view.selection)) return 0;
+
+    const [chosen] = answersOf(data, view.selection.answer);
+    return chosen ? data.answers.indexOf(chosen) : findingOf(data, this.rows().rows)[0];
+  }
+
+  /** The call flow; `undefined` at first, and the previous one while the next loads. */
+  chart(): Chart | null | undefined {
+    const { open } = this.view;
+    const version = this.data?.version ?? 0;
+    const known = this.charts.get(open) ?? { version: -1 };
+    if (known.version !== version) {
+      this.charts.set(open, Object.assign(known, { version }));
+      const show = (chart: Chart | null) => {
+        known.chart = chart;
+        this.tell();
+      };
+      this.source.chart(open).then(show, (error) => this.fail(error));
+    }
+    return known.chart;
   }
 
   /** Whether the filter still waits for what it looks through. */
   isSearching(): boolean {
     const { needsWork, needsValues } = this.rows();
-    return (needsWork && !this.work) || (needsValues && !this.values);
+    const needsChart = this.view.selection.step !== "" && this.chart() === undefined;
+    return needsChart || (needsWork && !this.work) || (needsValues && !this.values);
   }
 
   /** The rows of any selection. */
@@ -238,14 +262,16 @@ export class Store {
     if (!data) return NOTHING;
     const known = this.found.get(name);
     const words = JSON.stringify([selection, data.version]);
+    const chart = selection.step ? this.chart() : undefined;
     // What requests called and have is known a little later than the requests.
     const isSame =
       known?.words === words &&
+      known.chart === chart &&
       (!known.value.needsWork || known.work === work) &&
       (!known.value.needsValues || known.values === values);
     if (known && isSame) return known.value;
-    const value = select({ data, work, values }, selection);
-    this.found.set(name, { words, work, values, value });
+    const value = select({ data, work, values }, selection, chart);
+    this.found.set(name, { words, work, values, chart, value });
     if (value.needsValues) this.ask();
     return value;
   }

@@ -4,7 +4,7 @@ import { useEffect, useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { usualColumns } from "./columns.ts";
 import type { Column, Overview } from "./data.ts";
 import { end, split } from "./filter.ts";
-import { clock, day, zone } from "./moments.ts";
+import { clock, day } from "./moments.ts";
 import { Names } from "./names.ts";
 import { slowFirst } from "./selection.ts";
 import type { Store } from "./store.ts";
@@ -34,7 +34,7 @@ export function Table({ store }: { store: Store }) {
   const names = useMemo(() => new Names(data?.ops.map((op) => op.name) ?? []), [data]);
   const usual = useMemo(() => (data ? usualColumns(data) : []), [data]);
   const heads = data ? headsOf(data, view.selection.find, usual) : [];
-  const sorted = useSorted(store, heads, rows);
+  const sorted = useMemo(() => sortedRows(store), [rows, view.sort]);
   const virtual = useVirtual(scroller, sorted.length, ROW_PX);
   const opened = view.request ? sorted.indexOf(store.row(view.request)) : -1;
   useEffect(() => {
@@ -103,10 +103,7 @@ function Title({ head, store }: { head: Head; store: Store }) {
       aria-sort={order}
       class={`${head.isNumber ? "number" : ""} ${head.look}`}
     >
-      <button
-        type="button"
-        onClick={() => store.go({ sort: isDown ? head.key : `-${head.key}` }, false)}
-      >
+      <button type="button" onClick={() => store.go({ sort: isDown ? head.key : `-${head.key}` })}>
         {plain(head.title, 40)}
         {order === "none" ? "" : isDown ? " ↓" : " ↑"}
       </button>
@@ -197,8 +194,8 @@ function headsOf(data: Overview, find: string, usual: Column[]): Head[] {
   const { rows, ops } = data;
   const base = BigInt(data.base_ns);
   const began = isOneDay(data)
-    ? { look: "at short", title: `${day(base, 0)} (${zone(base)})` }
-    : { look: "at", title: `Start (${zone(base)})` };
+    ? { look: "at short", title: `${day(base, 0)} (UTC)` }
+    : { look: "at", title: "Start (UTC)" };
   const text = (key: string, title: string, value: Head["value"]): Head => ({
     key,
     look: key,
@@ -235,10 +232,12 @@ function shownColumns(data: Overview, find: string, usual: Column[]) {
   return [...new Set([...first, ...usual])].slice(0, Math.max(MAX_SHOWN, first.length));
 }
 
-function useSorted(store: Store, heads: Head[], rows: Uint32Array): Uint32Array {
-  const known = useRef<{ rows: Uint32Array; sort: string; sorted: Uint32Array } | null>(null);
-  const { sort } = store.view;
-  if (known.current?.rows === rows && known.current.sort === sort) return known.current.sorted;
+/** Returns the selected rows in the order of the table. */
+export function sortedRows(store: Store): Uint32Array {
+  const { data, view } = store;
+  const { sort } = view;
+  const { rows } = store.rows();
+  const heads = data && sort ? headsOf(data, view.selection.find, usualColumns(data)) : [];
   const isDown = sort.startsWith("-");
   const head = heads.find((it) => it.key === (isDown ? sort.slice(1) : sort));
   const sorted = rows.slice();
@@ -248,7 +247,6 @@ function useSorted(store: Store, heads: Head[], rows: Uint32Array): Uint32Array 
     for (const row of rows) values[row] = head.value(row);
     sorted.sort((a, b) => compare(values[a] ?? "", values[b] ?? "") * (isDown ? -1 : 1));
   }
-  known.current = { rows, sort, sorted };
   return sorted;
 }
 

@@ -3,7 +3,7 @@
 import { useMemo, useRef, useState } from "preact/hooks";
 import type { Range } from "./address.ts";
 import { colorClass, colorNames } from "./colors.ts";
-import type { Bars, Culprit, Lane, TimelineLink, TimelineSpan } from "./data.ts";
+import type { Bars, Culprit, Lane, TimelineLink } from "./data.ts";
 import { useEscape } from "./escape.ts";
 import { Lanes } from "./lanes.tsx";
 import { Names } from "./names.ts";
@@ -37,15 +37,13 @@ interface SpansProps {
   trace: string;
   bars: Bars;
   longest: number;
-  /** The cause of its verdict, which may name an operation. */
-  cause: string;
   /** Operations or wait states, in the order of their colours. */
   colors: string[];
   lanes: Lane[];
   culprit: Culprit | undefined;
 }
 
-export function Spans({ store, trace, bars, longest, cause, colors, lanes, culprit }: SpansProps) {
+export function Spans({ store, trace, bars, longest, colors, lanes, culprit }: SpansProps) {
   const scroller = useRef<HTMLDivElement>(null);
   const tree = useMemo(() => new Tree(bars), [bars]);
   const [closed, setClosed] = useState<ReadonlySet<number>>(tree.closed);
@@ -158,7 +156,7 @@ export function Spans({ store, trace, bars, longest, cause, colors, lanes, culpr
                 color={colorClass(colors, names[line.span] ?? "")}
                 isFound={!line.other && marked.has(line.span)}
                 isChosen={!line.other && line.span === detail}
-                isCause={!line.other && isNamed(cause, bars.spans[line.span])}
+                isCause={!line.other && bars.spans[line.span]?.is_cause === true}
                 onToggle={() => toggle(line.span)}
                 onChoose={() => setDetail(line.span === detail ? -1 : line.span)}
                 onOpen={(request) => store.go({ request, beside: "" })}
@@ -185,11 +183,6 @@ export function Spans({ store, trace, bars, longest, cause, colors, lanes, culpr
       )}
     </div>
   );
-}
-
-/** Whether a cause is the operation of a span. */
-function isNamed(cause: string, span: TimelineSpan | undefined): boolean {
-  return span !== undefined && cause === `slow ${span.service} ${span.name}`;
 }
 
 /** The time of a span, with a little before and after it. */

@@ -7,7 +7,7 @@ test("an address gives back what was looked at", () => {
     selection: {
       time: [5, 9],
       took: [1000, 2000],
-      why: "disk_sync",
+      step: "inspect",
       answer: "attribute a=b",
       find: 'region="eu & us" #1',
     },

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { contrast } from "../src/contrast.ts";
-import { others, quantile, select, shares } from "../src/selection.ts";
+import { others, select } from "../src/selection.ts";
+import { meanTimes } from "../src/series.ts";
 import { type Made, overview, work } from "./data.ts";
 
 /** Numbers that look like chance and are the same each time. */
@@ -100,18 +101,15 @@ test("selections and their work add up", () => {
   const selection = {
     time: null,
     took: [2e6, 9e6] as [number, number],
-    why: "",
+    step: "",
     answer: "",
     find: "",
   };
   const sources = { data, work: null, values: null };
   assert.deepEqual([...select(sources, selection).rows], [1, 2]);
-  assert.deepEqual([...select(sources, { ...selection, why: "disk_sync" }).rows], [1]);
-  const gone = select(sources, { ...selection, why: "gone" });
-  assert.deepEqual([[...gone.rows], gone.fault], [[], "no request has this cause any more"]);
   data.answers = [
     {
-      word: "attribute a=b",
+      word: "disk_sync||store 2|store 3",
       label: "",
       headline: "",
       help: [],
@@ -125,13 +123,12 @@ test("selections and their work add up", () => {
       rows: [1, 1],
     },
   ];
-  const answered = { ...selection, took: null, answer: "attribute a=b" };
+  const answered = { ...selection, took: null, answer: "disk_sync||store 2" };
   assert.deepEqual([...select(sources, answered).rows], [1, 2]);
-  const all = shares(data, work(data, [0]), Uint32Array.of(0, 1));
-  assert.deepEqual(all, [
-    { ns: 2000, calls: 2, requests: 2 },
-    { ns: 5000, calls: 1, requests: 1 },
-  ]);
-  assert.equal(quantile(Float64Array.of(1, 2, 3, 4), 0.5), 2);
-  assert.equal(quantile(new Float64Array(), 0.5), 0);
+  const gone = select(sources, { ...answered, answer: "disk_sync||store 1" });
+  assert.deepEqual(
+    [[...gone.rows], gone.fault],
+    [[], "the latest requests do not have this finding"],
+  );
+  assert.deepEqual(meanTimes(data, work(data, [0]), Uint32Array.of(0, 1)), [1000, 2500]);
 });

@@ -29,6 +29,7 @@ export function overview(made: Made[]): Overview {
       id: made.map((_, row) => (row + 0x10000000).toString(16)),
       at: made.map((_, row) => row * 1e6),
       took: made.map((it) => it.took),
+      median: made.map(() => 0),
       op: made.map((it) => it.op ?? 0),
       why: made.map((it) => it.why ?? -1),
       place: [],
@@ -59,14 +60,12 @@ export function work(data: Overview, others: number[]): Work {
     start: [0],
     op: [],
     ns: [],
-    calls: [],
     stacks: { frames: [], start: [], frame: [], ns: [] },
   };
   data.rows.op.forEach((op, row) => {
     for (const called of others.includes(row) ? [op, 1] : [op]) {
       made.op.push(called);
       made.ns.push(called === op ? 1000 : 5000);
-      made.calls.push(1);
     }
     made.start.push(made.op.length);
   });

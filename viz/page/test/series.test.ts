@@ -23,8 +23,7 @@ test("percentiles are by nearest rank, and sampled requests are weighted", () =>
       [50, 10],
     ],
   );
-  data.every = 11;
-  const weighted = summarize(data, range(0, 100));
+  const weighted = summarize({ ...data, requests: 1000 }, range(0, 100));
   assert.deepEqual([weighted.requests, weighted.p99], [1000, 90]);
 });
 

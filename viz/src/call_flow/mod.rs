@@ -31,7 +31,7 @@ use raftlens_tracer::analysis::{Analysis, Finding, Retain};
 use raftlens_tracer::internal::analysis::spans::{Attribution, assemble, is_read, is_write};
 use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::internal::model::view::{Key, SpanView as _};
-use raftlens_tracer::model::{Span, TraceSet};
+use raftlens_tracer::model::{Span, TraceId, TraceSet};
 use thiserror::Error;
 
 use read_calls::Reads;
@@ -67,6 +67,8 @@ pub struct CallFlowOptions {
     /// Whether the steps are listed as text, so that all of them are kept.
     #[doc(hidden)]
     pub is_outline: bool,
+    /// Whether to fill [`CallFlow::traces`].
+    pub(crate) lists_traces: bool,
 }
 
 /// The reason that a [`CallFlow`] cannot be built.
@@ -184,6 +186,8 @@ pub struct CallFlow {
     pub drawn: Drawn,
     /// The number of nodes before collapsing.
     pub full_node_count: usize,
+    /// The traces that each node counts, by its index, if the options ask for them.
+    pub(crate) traces: Vec<Vec<TraceId>>,
 }
 
 impl CallFlow {
@@ -361,6 +365,7 @@ impl CallFlowOptions {
             graph: graph.collapsed(&limits)?,
             drawn: Drawn::All,
             full_node_count: graph.node_count(),
+            traces: Vec::new(),
         })
     }
 }

@@ -258,7 +258,12 @@ pub(super) fn finished(
         }
         _ => Drawn::All,
     };
-    CallFlow { graph: chart.graph, drawn, full_node_count: chart.full_node_count }
+    CallFlow {
+        graph: chart.graph,
+        drawn,
+        full_node_count: chart.full_node_count,
+        traces: Vec::new(),
+    }
 }
 
 /// Lists the root operations, the drawn ones first.

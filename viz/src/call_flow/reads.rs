@@ -36,6 +36,9 @@ impl<'a> ReadMap<'a> {
     ) -> Option<Self> {
         let reads = attributed(assembly, roots, waits, finding, options)?;
         let mut map = ReadMap::new(finding);
+        if options.lists_traces {
+            map.list_traces();
+        }
         map.add(assembly, &reads, is_normal);
         Some(map)
     }
@@ -49,6 +52,11 @@ impl CallFlow {
         is_diagnosis: bool,
     ) -> CallFlow {
         let graph = map.finish(options, is_diagnosis);
-        CallFlow { full_node_count: graph.node_count(), graph, drawn: Drawn::Reads }
+        CallFlow {
+            full_node_count: graph.node_count(),
+            graph,
+            drawn: Drawn::Reads,
+            traces: map.traces(),
+        }
     }
 }

@@ -13,6 +13,7 @@ use raftlens_tracer::internal::analysis::spans::{
     StepKind, budgeted_steps, is_one_way_task, is_read, is_store_span, wait_label,
 };
 use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::model::TraceId;
 
 use super::own_nodes::own_nodes;
 use super::program::{ProgramFlow, finished};
@@ -31,6 +32,8 @@ pub(super) struct RequestFlow<'a> {
     pub(super) distribution: Option<Distribution>,
     /// The context of the request that blocked the finding's example.
     culprit: Option<ContextId>,
+    /// The context and the trace of each span, if the options ask for them.
+    traces: Option<Vec<(ContextId, TraceId)>>,
 }
 
 impl<'a> RequestFlow<'a> {
@@ -42,6 +45,7 @@ impl<'a> RequestFlow<'a> {
             marked: Vec::new(),
             distribution: None,
             culprit: None,
+            traces: options.lists_traces.then(Vec::new),
         }
     }
 
@@ -56,6 +60,10 @@ impl<'a> RequestFlow<'a> {
             self.program.add_stages(traces, scope, &context_of);
         }
         self.find_named(assembly, scope, &context_of);
+        if let Some(listed) = &mut self.traces {
+            let of_span = |at: &usize| Some((context_of(*at)?, traces.spans[*at].trace_id));
+            listed.extend(scope.spans.iter().filter_map(of_span));
+        }
         contexts
     }
 
@@ -185,7 +193,14 @@ impl<'a> RequestFlow<'a> {
         if let Some(report) = &mut chart.graph.annotations.report {
             report.distribution = distribution;
         }
-        Ok(finished(chart, options, operations))
+
+        let mut traces = vec![Vec::new(); chart.graph.node_count()];
+        for (context, trace) in self.traces.into_iter().flatten() {
+            if let Some(node) = chart.nodes.get(&context) {
+                traces[node.index()].push(trace);
+            }
+        }
+        Ok(CallFlow { traces, ..finished(chart, options, operations) })
     }
 
     /// Returns the contexts that a finding needs.

@@ -1,12 +1,13 @@
-//! The call flow of `raftlens draw`, with the position and the operations of each node.
+//! The call flow of `raftlens draw`, with the position and the requests of each node.
 
-use raftlens_graph::internal::{Geometry, Rect, draw_with_geometry, number};
-use raftlens_graph::{DrawOptions, EdgeKind, FlowGraph, NodeId};
+use raftlens_graph::internal::{Geometry, Rect, draw_with_geometry};
+use raftlens_graph::{DrawOptions, NodeId};
 use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::model::Span;
 
 use super::content::Content;
-use super::document::{Chart, ChartCluster, ChartEdge, ChartNode};
+use super::document::{Chart, ChartNode};
+use super::overview::Rows;
 use super::values::truncate;
 use crate::call_flow::is_normal;
 use crate::{CallFlow, CallFlowOptions};
@@ -25,42 +26,47 @@ const MAX_TITLE: usize = 200;
 
 /// Returns the chart with a service or group expanded; `None` if that does not exist or there is
 /// nothing to draw.
-pub(super) fn chart(page: &Content, expand: &str) -> Option<Chart> {
-    let graph = call_flow(page, expand)?;
+pub(super) fn chart(page: &Content, rows: &Rows<'_>, expand: &str) -> Option<Chart> {
+    let CallFlow { graph, traces, .. } = call_flow(page, expand)?;
     let options = DrawOptions { heat: graph.default_heat(), ..DrawOptions::default() };
-    let (svg, geometry) = draw_with_geometry(&graph, &options).ok()?;
-    let Geometry { size, origin, placed } = &geometry;
-    let moved = |rect: &Rect| Rect { x: rect.x + origin.x, y: rect.y + origin.y, ..*rect };
+    let (svg, Geometry { size, origin, placed }) = draw_with_geometry(&graph, &options).ok()?;
 
-    let mut clusters = Vec::new();
-    for (cluster, rect) in graph.clusters().0.iter().zip(&placed.clusters) {
-        let Rect { x, y, width: w, height: h } = moved(rect);
-        clusters.push(ChartCluster { title: cluster.path.join(" / "), x, y, w, h });
-    }
+    let node = |id: NodeId, rect: &Rect| {
+        let node = graph.node(id);
+        let cluster = node.owner.first().map_or("", String::as_str);
+        ChartNode {
+            title: truncate(&node.title, MAX_TITLE),
+            service: graph.operation_of(id).map_or(cluster, |(service, _)| service).to_owned(),
+            folded: graph.collapsed_group(id).map_or(0, |group| group.members.len()),
+            identity: node.identity.clone(),
+            rows: rows.encode(traces.get(id.index()).into_iter().flatten()),
+            x: rect.x + origin.x,
+            y: rect.y + origin.y,
+            w: rect.width,
+            h: rect.height,
+        }
+    };
 
+    // The rows of a live page may have moved on when the chart arrives.
+    let ids = || rows.requests.iter().map(|request| request.trace_id.to_string()).collect();
     Some(Chart {
         open: expand.to_owned(),
         width: size.width,
         height: size.height,
-        boxes: graph
-            .nodes()
-            .zip(&placed.boxes)
-            .map(|((id, _), rect)| node(page, &graph, id, moved(rect)))
-            .collect(),
-        clusters,
-        arrows: edges(&graph, &geometry),
+        boxes: graph.nodes().zip(&placed.boxes).map(|((id, _), rect)| node(id, rect)).collect(),
+        ids: page.live.is_some().then(ids),
         svg,
     })
 }
 
 /// Builds the call flow of all spans or, on a live page, of its window.
-fn call_flow(page: &Content, expand: &str) -> Option<FlowGraph> {
+fn call_flow(page: &Content, expand: &str) -> Option<CallFlow> {
     let skipped = if page.live.is_some() { page.batches.len().checked_sub(1)? } else { 0 };
     let batches = || page.batches.iter().skip(skipped);
     let mut traces = batches().next()?.representative();
     batches().skip(1).for_each(|batch| traces.to_mut().append(batch.traces.clone()));
 
-    let mut options = CallFlowOptions::default();
+    let mut options = CallFlowOptions { lists_traces: true, ..CallFlowOptions::default() };
     let part = if page.indexed_requests.is_some() { "a sample of " } else { "" };
     options.spans.title = format!("{part}{}", page.title);
     match expand {
@@ -74,67 +80,5 @@ fn call_flow(page: &Content, expand: &str) -> Option<FlowGraph> {
         batches().find_map(|batch| batch.analysis.request(&traces.spans[root])?.waits_in(assembly))
     };
     let is_normal = |span: &Span| batches().find_map(|batch| is_normal(&batch.analysis, span));
-    Some(CallFlow::build(&traces, &page.findings, &waits, &is_normal, &options).ok()?.graph)
-}
-
-fn node(page: &Content, graph: &FlowGraph, id: NodeId, rect: Rect) -> ChartNode {
-    let node = graph.node(id);
-    let members = graph.collapsed_group(id).map_or(&[][..], |group| &group.members);
-    let mut ops: Vec<u32> = members
-        .iter()
-        .flat_map(|member| {
-            operations(page, member.owner.first().map_or("", String::as_str), &member.identity)
-        })
-        .collect();
-
-    // The cluster of a calling context may be its module.
-    let cluster = node.owner.first().map_or("", String::as_str);
-    let (service, operation) = graph.operation_of(id).unwrap_or((cluster, &node.identity));
-    for name in [operation, &node.title] {
-        if ops.is_empty() {
-            ops = operations(page, service, name);
-        }
-    }
-
-    let title = truncate(&node.title, MAX_TITLE);
-    let Rect { x, y, width: w, height: h } = rect;
-    ChartNode {
-        lines: vec![title.clone()],
-        title,
-        service: service.to_owned(),
-        folded: members.len(),
-        identity: node.identity.clone(),
-        ops,
-        x,
-        y,
-        w,
-        h,
-    }
-}
-
-/// Returns the operations of a name: those of a service if it has any, or else all.
-fn operations(page: &Content, service: &str, name: &str) -> Vec<u32> {
-    let is_own = |number: &u32| *service == *page.operations.list[*number as usize].service;
-    let (own, others): (Vec<_>, Vec<_>) = page.operations.named(name).into_iter().partition(is_own);
-    if own.is_empty() { others } else { own }
-}
-
-fn edges(graph: &FlowGraph, Geometry { origin, placed, .. }: &Geometry) -> Vec<ChartEdge> {
-    let mut edges = Vec::new();
-    for ((id, from, to, edge), route) in graph.edges().zip(&placed.arrows) {
-        let points: Vec<String> = route
-            .points
-            .iter()
-            .map(|point| format!("{} {}", number(point.x + origin.x), number(point.y + origin.y)))
-            .collect();
-        edges.push(ChartEdge {
-            from: from.index(),
-            to: to.index(),
-            kind: if edge.kind == EdgeKind::Call { "call" } else { "handover" },
-            count: edge.count,
-            failed: graph.edge_failures(id),
-            d: format!("M{}", points.join("L")),
-        });
-    }
-    edges
+    CallFlow::build(&traces, &page.findings, &waits, &is_normal, &options).ok()
 }

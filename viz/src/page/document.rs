@@ -50,6 +50,7 @@ pub(super) struct DocumentRows {
     pub(super) id: Vec<String>,
     pub(super) at: Vec<u64>,
     pub(super) took: Vec<u64>,
+    pub(super) median: Vec<u64>,
     pub(super) op: Vec<u32>,
     pub(super) why: Vec<i32>,
     pub(super) sentence: Vec<i32>,
@@ -198,7 +199,6 @@ pub(super) struct Work {
     pub(super) start: Vec<u32>,
     pub(super) op: Vec<u32>,
     pub(super) ns: Vec<u64>,
-    pub(super) calls: Vec<u32>,
     pub(super) stacks: Stacks,
 }
 
@@ -224,8 +224,8 @@ pub(super) struct Chart {
     pub(super) width: f64,
     pub(super) height: f64,
     pub(super) boxes: Vec<ChartNode>,
-    pub(super) clusters: Vec<ChartCluster>,
-    pub(super) arrows: Vec<ChartEdge>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) ids: Option<Vec<String>>,
     /// The chart of `raftlens draw`, with the first finding marked.
     pub(super) svg: String,
 }
@@ -233,34 +233,14 @@ pub(super) struct Chart {
 #[derive(Debug, Serialize)]
 pub(super) struct ChartNode {
     pub(super) title: String,
-    pub(super) lines: Vec<String>,
     pub(super) service: String,
     pub(super) folded: usize,
     pub(super) identity: String,
-    pub(super) ops: Vec<u32>,
+    pub(super) rows: Vec<u32>,
     pub(super) x: f64,
     pub(super) y: f64,
     pub(super) w: f64,
     pub(super) h: f64,
-}
-
-#[derive(Debug, Serialize)]
-pub(super) struct ChartCluster {
-    pub(super) title: String,
-    pub(super) x: f64,
-    pub(super) y: f64,
-    pub(super) w: f64,
-    pub(super) h: f64,
-}
-
-#[derive(Debug, Serialize)]
-pub(super) struct ChartEdge {
-    pub(super) from: usize,
-    pub(super) to: usize,
-    pub(super) kind: &'static str,
-    pub(super) count: u64,
-    pub(super) failed: u64,
-    pub(super) d: String,
 }
 
 #[derive(Debug, Serialize)]
@@ -272,7 +252,7 @@ pub(super) struct Timeline<'a> {
     pub(super) shown: Waterfall,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) recorded: Option<Waterfall>,
-    pub(super) waits: Vec<(&'static str, i64, i64)>,
+    pub(super) waits: Vec<(String, i64, i64)>,
     pub(super) verdict: Option<Verdict<'a>>,
     pub(super) lanes: Vec<Lane>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -345,6 +325,8 @@ pub(super) struct TimelineSpan {
     pub(super) at: i64,
     pub(super) took: u64,
     pub(super) failed: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_cause: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) wait: Option<&'static str>,
     pub(super) attributes: Vec<(String, String)>,

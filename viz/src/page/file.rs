@@ -66,7 +66,7 @@ pub(super) fn write(page: &Content, max_bytes: usize) -> Result<String, FileErro
     };
     let values = || fitting_values(page, &rows, (budget as f64 * VALUES_SHARE) as usize);
     let (charts, (incidents, values)) =
-        threads.both(|| compress(&charts(page)), || (incidents(), values()));
+        threads.both(|| compress(&charts(page, &rows)), || (incidents(), values()));
     let (charts, values) = (charts?, values?);
     let mut parts = vec![
         script_element("work", &work),
@@ -117,14 +117,14 @@ fn fitting_values(page: &Content, rows: &Rows<'_>, max_bytes: usize) -> Result<S
 }
 
 /// Returns the call flow, and the expanded ones that the page can ask for.
-fn charts(page: &Content) -> Vec<Chart> {
-    let Some(first) = chart::chart(page, chart::EXPAND_AUTO) else { return Vec::new() };
+fn charts(page: &Content, rows: &Rows<'_>) -> Vec<Chart> {
+    let Some(first) = chart::chart(page, rows, chart::EXPAND_AUTO) else { return Vec::new() };
     let groups: Vec<&str> =
         first.boxes.iter().filter(|node| node.folded > 0).map(|node| &*node.identity).collect();
     let all = (!groups.is_empty()).then_some(chart::EXPAND_ALL);
 
     let expanded: Vec<&str> = groups.into_iter().take(MAX_CHARTS).chain(all).collect();
-    let others = page.threads().map(&expanded, |open| chart::chart(page, open));
+    let others = page.threads().map(&expanded, |open| chart::chart(page, rows, open));
     std::iter::once(first).chain(others.into_iter().flatten()).collect()
 }
 

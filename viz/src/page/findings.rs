@@ -1,13 +1,13 @@
 //! The page's top-level findings: those of the report, with the requests that each finding affects.
 
-use foldhash::HashMap;
+use foldhash::HashSet;
 use raftlens_tracer::analysis::{Analysis, Finding, Pattern};
 use raftlens_tracer::internal::analysis::figures::{Breakdown, RequestLimit};
 use raftlens_tracer::internal::show::incident::summary;
-use raftlens_tracer::model::TraceId;
 
 use super::document::{BaselineLatency, Culprit, PageFinding, Threshold};
 use super::overview::Rows;
+use super::search::place_name;
 
 /// Maximum number of operations whose slow thresholds are reported.
 const MAX_LIMITS: usize = 50;
@@ -83,21 +83,14 @@ pub(super) fn to_page_findings<'a>(
     rows: &Rows<'_>,
     base_ns: u64,
 ) -> Vec<PageFinding<'a>> {
-    if findings.is_empty() {
-        return Vec::new();
-    }
-    let row_of: HashMap<TraceId, u32> =
-        (0..).zip(&rows.requests).map(|(row, request)| (request.trace_id, row)).collect();
+    let mut words = HashSet::default();
     let convert = |finding: &'a Finding| {
-        let affected = finding.requests.iter().filter_map(|id| row_of.get(id).copied());
-        let mut affected: Vec<u32> = affected.collect();
-        affected.sort();
-        affected.dedup();
-        let example = finding.examples.iter().find_map(|id| row_of.get(id).copied());
+        let affected = rows.encode(&finding.requests);
+        let example = finding.examples.iter().find_map(|id| rows.row(*id));
         let is_stall = finding.service().pattern == Some(Pattern::Standstill);
 
         PageFinding {
-            word: format!("{} {}", finding.kind.as_str(), finding.subject()),
+            word: distinct_word(finding, &mut words),
             label: finding.label,
             headline: &finding.headline,
             at_fault: &finding.at_fault,
@@ -115,7 +108,7 @@ pub(super) fn to_page_findings<'a>(
             }),
             example: example.or(affected.first().copied()),
             since: finding.service().window.map(|window| window.since_ns.saturating_sub(base_ns)),
-            rows: delta_encode(&affected),
+            rows: affected,
         }
     };
     findings.iter().map(convert).collect()
@@ -137,8 +130,17 @@ fn evidence(finding: &Finding) -> Vec<String> {
     counts.into_iter().chain(finding.evidence.iter().cloned()).collect()
 }
 
-/// Delta-encodes sorted numbers, which takes fewer digits.
-fn delta_encode(sorted: &[u32]) -> Vec<u32> {
-    let mut last = 0;
-    sorted.iter().map(|value| value - std::mem::replace(&mut last, *value)).collect()
+/// Returns `cause|subject|place|...`, which names a finding in a URL however its figures change.
+fn distinct_word(finding: &Finding, known: &mut HashSet<String>) -> String {
+    let (cause, mut subject) = match finding.cause {
+        Some(_) => (finding.label, String::new()),
+        None => (finding.kind.as_str(), finding.subject()),
+    };
+    let places = Vec::from_iter(finding.at_fault.iter().map(place_name)).join("|");
+
+    // One place may have the same fault again.
+    while !known.insert(format!("{cause}|{subject}|{places}")) {
+        subject.push('+');
+    }
+    format!("{cause}|{subject}|{places}")
 }

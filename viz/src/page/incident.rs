@@ -1,7 +1,6 @@
 //! The incident timeline of a finding, with what a click on its dots and lanes selects.
 
 use raftlens_graph::internal::Rect;
-use raftlens_tracer::analysis::Place;
 use raftlens_tracer::internal::show::incident::{Incident, Lane};
 
 use super::content::Content;
@@ -45,12 +44,11 @@ pub(super) fn incident(page: &Content, rows: &Rows<'_>, finding: usize) -> Optio
     })
 }
 
-/// A lane selects the requests that blame it or, if it is healthy, those that it took part in.
+/// A lane selects the requests that called it or blame it. A healthy store took part in nearly all.
 fn selectable(lane: &Lane, rect: &Rect) -> Option<IncidentLane> {
     let (key, value) = match (lane.place.as_ref()?, &lane.operation) {
         (place, Some(operation)) => ("calls", format!("{place} {operation}").trim().to_owned()),
-        (Place::Store(id), _) if !lane.is_at_fault() => ("raft.store_id", id.to_string()),
-        (Place::Node(name), _) if !lane.is_at_fault() => ("service.instance.id", name.clone()),
+        _ if !lane.is_at_fault() && lane.instance.is_none() => return None,
         (place, _) => ("at_fault", place_name(place)),
     };
     let (key, value) = lane.instance.clone().unwrap_or((key, value));

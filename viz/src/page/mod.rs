@@ -217,7 +217,8 @@ impl Page {
     /// The call graph as JSON, with the service `open` expanded: `""` for whatever fits, `*` for
     /// all.
     pub fn chart(&self, open: &str) -> Option<String> {
-        chart::chart(self.content(), open).map(|chart| json(&chart))
+        let rows = overview::Rows::select(self.content(), overview::MAX_ROWS);
+        chart::chart(self.content(), &rows, open).map(|chart| json(&chart))
     }
 
     /// The incident timeline of the finding with this index, or of the input if it has none, as JSON.

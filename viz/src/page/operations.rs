@@ -1,7 +1,6 @@
 //! Numbers the operations: span names within a service, and the wait states of Raft requests.
 
 use foldhash::{HashMap, HashMapExt as _};
-use raftlens_tracer::internal::model::operation_names::is_name_of;
 use raftlens_tracer::internal::model::view::SpanView as _;
 use raftlens_tracer::model::{ArcStr, Span, TraceSet};
 
@@ -22,7 +21,6 @@ pub(super) struct Operations {
     pub(super) list: Vec<Operation>,
     ids: HashMap<(ArcStr, ArcStr), u32>,
 
-    by_name: HashMap<ArcStr, Vec<u32>>,
     pub(super) frames: Frames,
 }
 
@@ -53,16 +51,10 @@ impl Operations {
         traces.spans.iter().map(&mut number).collect()
     }
 
-    /// Returns the operations of a name, which may have `*` for IDs.
-    pub(super) fn named(&self, name: &str) -> Vec<u32> {
-        if !name.contains('*') {
-            return self.by_name.get(name).cloned().unwrap_or_default();
-        }
-        (0..)
-            .zip(&self.list)
-            .filter(|(_, operation)| is_name_of(name, &operation.name))
-            .map(|(number, _)| number)
-            .collect()
+    /// Returns the number of the wait before an operation.
+    pub(super) fn intern_wait(&mut self, operation: u32, wait: &str) -> u32 {
+        let Operation { service, name } = self.list[operation as usize].clone();
+        self.intern(&service, &format!("{name}, {wait}").into())
     }
 
     pub(super) fn intern(&mut self, service: &ArcStr, name: &ArcStr) -> u32 {
@@ -76,7 +68,6 @@ impl Operations {
         };
         let number = self.list.len() as u32;
         self.ids.insert((service.clone(), name.clone()), number);
-        self.by_name.entry(name.clone()).or_default().push(number);
         self.list.push(Operation { service, name });
         number
     }

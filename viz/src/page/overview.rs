@@ -1,5 +1,7 @@
 //! All requests in columnar form, for fast sorting and filtering in the browser.
 
+use std::sync::OnceLock;
+
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_tracer::analysis::Place;
 use raftlens_tracer::model::{TraceId, Value};
@@ -29,6 +31,7 @@ pub(super) struct Rows<'a> {
     sample_interval: usize,
     /// The prefix length at which all IDs are distinct.
     id_length: usize,
+    row_of: OnceLock<HashMap<TraceId, u32>>,
 }
 
 impl<'a> Rows<'a> {
@@ -45,13 +48,28 @@ impl<'a> Rows<'a> {
         let requests: Vec<_> = page.requests.iter().filter(&mut has_row).collect();
         // Jaeger cannot look a trace up by a prefix.
         let id_length = if page.trace_url.is_some() { usize::MAX } else { id_length(&requests) };
-        Rows { requests, sample_interval, id_length }
+        Rows { requests, sample_interval, id_length, row_of: OnceLock::new() }
     }
 
     pub(super) fn id(&self, trace: TraceId) -> String {
         let mut id = trace.to_string();
         id.truncate(self.id_length);
         id
+    }
+
+    pub(super) fn row(&self, trace: TraceId) -> Option<u32> {
+        let all = || (0..).zip(&self.requests).map(|(row, it)| (it.trace_id, row)).collect();
+        self.row_of.get_or_init(all).get(&trace).copied()
+    }
+
+    /// Returns the sorted rows of some traces, each as its distance from the one before.
+    pub(super) fn encode<'t>(&self, traces: impl IntoIterator<Item = &'t TraceId>) -> Vec<u32> {
+        let mut rows = Vec::from_iter(traces.into_iter().filter_map(|trace| self.row(*trace)));
+        rows.sort_unstable();
+        rows.dedup();
+
+        let mut last = 0;
+        rows.iter().map(|row| row - std::mem::replace(&mut last, *row)).collect()
     }
 
     pub(super) fn overview(&self, page: &'a Content) -> Overview<'a> {
@@ -67,6 +85,7 @@ impl<'a> Rows<'a> {
             rows.id.push(self.id(request.trace_id));
             rows.at.push(request.start_ns - base_ns);
             rows.took.push(request.duration_ns);
+            rows.median.push(request.p50_ns.unwrap_or(0));
             rows.op.push(request.operation);
             rows.why.push(reason.map_or(-1, |reason| causes.intern(&reason.cause, reason)));
             rows.sentence
@@ -143,7 +162,6 @@ impl<'a> Rows<'a> {
             start: vec![0],
             op: Vec::new(),
             ns: Vec::new(),
-            calls: Vec::new(),
             stacks: Stacks {
                 frames: page.operations.frames.list.clone(),
                 start: vec![0],
@@ -154,7 +172,6 @@ impl<'a> Rows<'a> {
             for part in &request.work {
                 work.op.push(part.operation);
                 work.ns.push(part.ns);
-                work.calls.push(part.calls);
             }
             work.start.push(work.op.len() as u32);
             work.stacks.frame.extend(request.stacks.iter().map(|(frame, _)| frame));

@@ -1,12 +1,16 @@
 //! The text of the cause in the row of a slow or failed request.
 
 use raftlens_tracer::analysis::{Class, Place, Request};
-use raftlens_tracer::internal::analysis::spans::{Lead, TimeReason, assemble, first_failure};
+use raftlens_tracer::internal::analysis::spans::{
+    Lead, RequestSteps, Step, TimeReason, assemble, first_failure,
+};
+use raftlens_tracer::internal::model::duration::write_duration;
 use raftlens_tracer::internal::model::operation_names::shape;
 use raftlens_tracer::internal::model::view::SpanView as _;
-use raftlens_tracer::model::{Span, Status};
+use raftlens_tracer::model::{Span, SpanId, Status};
 
 use super::requests::Batch;
+use super::waterfall::span_label;
 
 /// The cause of a slow or failed request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,6 +23,8 @@ pub(super) struct Reason {
     pub(super) evidence: Vec<String>,
     pub(super) next: String,
     pub(super) at_fault: Vec<Place>,
+    /// The span that it is about, on a service.
+    pub(super) span: Option<SpanId>,
     /// Whether the requests with this cause are only the ordinary latency tail.
     pub(super) is_tail: bool,
 }
@@ -37,6 +43,7 @@ pub(super) fn reason(batch: &Batch, request: &Request, root: &Span) -> Option<Re
             evidence: explanation.evidence.clone(),
             next: explanation.help.to_owned(),
             at_fault: explanation.at_fault.clone(),
+            span: None,
             is_tail: request.is_tail(),
         }),
         (Class::Failed, None) => Some(failure_reason(batch, root)),
@@ -68,6 +75,7 @@ fn failure_reason(batch: &Batch, root: &Span) -> Reason {
         ),
         next: "see the failed span's attributes and events".to_owned(),
         at_fault: Vec::new(),
+        span: Some(first.span_id),
         is_tail: false,
     }
 }
@@ -77,9 +85,18 @@ fn failure_reason(batch: &Batch, root: &Span) -> Reason {
 fn latency_reason(batch: &Batch, request: &Request, root: &Span) -> Reason {
     let traces = batch.with_linked(request.trace_id, None);
     let assembly = assemble(&traces);
-    let reasons = assembly
-        .find(request.trace_id, request.span_id)
-        .map(|root| batch.analysis.reasons(&assembly, root));
+    let at = assembly.find(request.trace_id, request.span_id);
+
+    // A request may be slow by a wait after its response, which its critical path lacks.
+    let late_waits = at.map(|at| RequestSteps::new(&assembly, at).late_waits).unwrap_or_default();
+    if let Some(wait) = late_waits.iter().max_by_key(|wait| wait.duration_ns())
+        && wait.duration_ns() > request.duration_ns
+    {
+        let consumer = &traces.spans[wait.span];
+        return late_wait_reason(request, span_label(&traces, consumer), consumer, wait);
+    }
+
+    let reasons = at.map(|at| batch.analysis.reasons(&assembly, at));
     let own = reasons.as_ref().and_then(|reasons| match reasons.lead()? {
         Lead::Own(own) => Some(own),
         Lead::Finding(_) => reasons.most_specific(),
@@ -103,6 +120,21 @@ fn latency_reason(batch: &Batch, request: &Request, root: &Span) -> Reason {
         ),
         title: shaped,
         at_fault: Vec::new(),
+        span: own.map(|own| traces.spans[own.span].span_id),
+        is_tail: request.is_tail(),
+    }
+}
+
+fn late_wait_reason(request: &Request, name: String, consumer: &Span, wait: &Step) -> Reason {
+    let time = write_duration(wait.duration_ns());
+    Reason {
+        cause: format!("queue wait {name}"),
+        title: "Queue wait".to_owned(),
+        sentence: format!("its message waited {time} for {name}, after the response"),
+        evidence: Vec::new(),
+        next: "check the consumer lag and the number of consumers".to_owned(),
+        at_fault: Vec::new(),
+        span: Some(consumer.span_id),
         is_tail: request.is_tail(),
     }
 }

@@ -1,12 +1,13 @@
 //! Makes a row of each trace with a request, with the time of its operations.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _, HashSet};
 use raftlens_tracer::analysis::{Analysis, Basis, Class};
 use raftlens_tracer::conventions::OWNER;
-use raftlens_tracer::internal::analysis::spans::{assemble, request_path};
+use raftlens_tracer::internal::analysis::spans::{RequestSteps, assemble};
 use raftlens_tracer::internal::model::view::{Key, SpanView as _};
 use raftlens_tracer::internal::show::sequence::NodeWork;
 use raftlens_tracer::model::{ArcStr, Attribute, Span, TraceId, TraceSet, Value};
@@ -44,6 +45,8 @@ pub(super) struct Request {
     pub(super) root: usize,
     pub(super) start_ns: u64,
     pub(super) duration_ns: u64,
+    /// The median of its read mode or operation, in nanoseconds.
+    pub(super) p50_ns: Option<u64>,
     pub(super) operation: u32,
     pub(super) has_failed: bool,
     /// Whether it is a read or a write of a Raft store.
@@ -71,7 +74,6 @@ pub(super) struct OperationTime {
     pub(super) operation: u32,
     /// On the critical path.
     pub(super) ns: u64,
-    pub(super) calls: u32,
 }
 
 impl Batch {
@@ -198,13 +200,12 @@ pub(super) fn find(batch: &Batch, number: usize, operations: &mut Operations) ->
                 (operations.frames.add_read(waits, operation), times)
             }
             None => {
-                let path = request_path(&assembly, root).0;
-                let times = path
-                    .steps
-                    .iter()
-                    .map(|step| (operation_ids[step.span], step.duration_ns()))
-                    .collect();
-                (operations.frames.add_path(&assembly, &path, &operation_ids), times)
+                let steps = RequestSteps::new(&assembly, root);
+                let times = Vec::from_iter(steps.iter().map(|(step, wait)| {
+                    let own = operation_ids[step.span];
+                    (wait.map_or(own, |wait| operations.intern_wait(own, wait)), step.duration_ns())
+                }));
+                (operations.frames.add_path(&assembly, &steps, &operation_ids), times)
             }
         };
 
@@ -214,6 +215,7 @@ pub(super) fn find(batch: &Batch, number: usize, operations: &mut Operations) ->
             root,
             start_ns: request.start_ns,
             duration_ns: request.duration_ns,
+            p50_ns: request.p50_ns,
             operation,
             has_failed: request.class == Class::Failed,
             is_raft,
@@ -232,28 +234,14 @@ pub(super) fn find(batch: &Batch, number: usize, operations: &mut Operations) ->
     rows
 }
 
-/// Adds up the `times` of each operation, and counts its spans.
+/// Adds up the `times` of each operation. One off the critical path has none, and can still be searched for.
 fn work(times: &[(u32, u64)], indices: &[u32], operation_ids: &[u32]) -> Vec<OperationTime> {
-    let mut work: Vec<OperationTime> = Vec::new();
-    let mut at: HashMap<u32, usize> = HashMap::new();
-    let mut add = |operation: u32, ns: u64, calls: u32| {
-        let index = *at.entry(operation).or_insert_with(|| {
-            work.push(OperationTime { operation, ns: 0, calls: 0 });
-            work.len() - 1
-        });
-        if let Some(entry) = work.get_mut(index) {
-            entry.ns += ns;
-            entry.calls += calls;
-        }
-    };
-
-    for (operation, ns) in times {
-        add(*operation, *ns, 0);
+    let called = indices.iter().map(|index| (operation_ids[*index as usize], 0));
+    let mut sums: BTreeMap<u32, u64> = BTreeMap::new();
+    for (operation, ns) in times.iter().copied().chain(called) {
+        *sums.entry(operation).or_default() += ns;
     }
-    for index in indices {
-        add(operation_ids[*index as usize], 0, 1);
-    }
-    work
+    sums.into_iter().map(|(operation, ns)| OperationTime { operation, ns }).collect()
 }
 
 /// Returns a request's distinct attribute values: those of its root span, of its processes, then of

@@ -1,7 +1,7 @@
 //! Critical paths as call stacks, for the flame graph. A Raft read has its wait states instead.
 
 use foldhash::{HashMap, HashMapExt as _};
-use raftlens_tracer::internal::analysis::spans::{Attribution, CriticalPath};
+use raftlens_tracer::internal::analysis::spans::{Attribution, RequestSteps};
 use raftlens_tracer::internal::model::assemble::Assembly;
 
 use super::document::DocumentFrame;
@@ -53,16 +53,18 @@ impl Frames {
     pub(super) fn add_path(
         &mut self,
         assembly: &Assembly<'_>,
-        path: &CriticalPath,
+        steps: &RequestSteps,
         operations: &[u32],
     ) -> Vec<(u32, u64)> {
+        let path = &steps.path;
         let operation = |span: usize| operations.get(span).copied().unwrap_or_default();
         let root = (self.intern(DocumentFrame::Call(-1, operation(path.root))), 0);
         // The stack and depth of each span.
         let mut known: HashMap<usize, (u32, usize)> = HashMap::new();
         known.insert(path.root, root);
         let mut times = Vec::new();
-        for (span, ns) in path.by_span() {
+        for (step, wait) in steps.iter() {
+            let span = step.span;
             let ancestors = std::iter::successors(Some(span), |span| assembly.parent(*span));
             let new: Vec<usize> = ancestors.take_while(|span| !known.contains_key(span)).collect();
             let parent = new.last().map_or(Some(span), |top| assembly.parent(*top));
@@ -78,7 +80,10 @@ impl Frames {
                 }
                 known.insert(span, (frame, depth));
             }
-            times.push((frame, ns));
+            if let Some(wait) = wait {
+                frame = self.intern(DocumentFrame::Wait(frame as i32, operation(span), wait));
+            }
+            times.push((frame, step.duration_ns()));
         }
         times.sort_unstable();
         times.dedup_by(|next, sum| {

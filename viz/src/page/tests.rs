@@ -67,7 +67,7 @@ fn the_call_flow_is_that_of_draw_with_the_finding_marked() {
     let svg = chart["svg"].as_str().unwrap();
     assert!(svg.contains("box function finding") && svg.contains("region=eu"), "{svg}");
     assert!(page.chart("*").unwrap().contains("box function finding"));
-    assert_eq!(chart["boxes"][1]["ops"], serde_json::json!([1]));
+    assert_eq!(chart["boxes"][1]["rows"].as_array().unwrap().len(), 100);
 }
 
 #[test]

@@ -7,7 +7,7 @@
 
 use raftlens_tracer::analysis::{Analysis, WaitState};
 use raftlens_tracer::conventions::LINK_KIND;
-use raftlens_tracer::internal::analysis::spans::assemble;
+use raftlens_tracer::internal::analysis::spans::{RequestSteps, assemble};
 use raftlens_tracer::internal::model::assemble::{Assembly, HandOver};
 use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
 use raftlens_tracer::internal::show::sequence::Sequence;
@@ -17,7 +17,7 @@ use super::content::Content;
 use super::document::{Diagram, Timeline, Verdict, Waterfall};
 use super::lanes::lanes;
 use super::requests::Request;
-use super::waterfall::{LinkSource, waterfall};
+use super::waterfall::{LinkSource, span_label, waterfall};
 use crate::sequence;
 
 /// Maximum spans of a request sent to the browser at once.
@@ -59,17 +59,19 @@ pub(super) fn timeline<'a>(
         None => (recorded, None),
     };
     let since = |ns: u64| ns as i64 - request.start_ns as i64;
-    // These wait states do not apply to requests other than reads.
     let mut waits = Vec::new();
     if let Some(read) = read
         && read.shares.iter().any(|share| share.state != WaitState::Unattributed)
     {
         for share in &read.shares {
-            waits.push((
-                read.facts.wait_label(share.state),
-                since(share.from_ns),
-                since(share.to_ns),
-            ));
+            let name = read.facts.wait_label(share.state).to_owned();
+            waits.push((name, since(share.from_ns), since(share.to_ns)));
+        }
+    } else {
+        for (step, wait) in RequestSteps::new(&assembly, root).iter() {
+            let name = span_label(&traces, &traces.spans[step.span]);
+            let name = wait.map_or_else(|| name.clone(), |wait| format!("{name}, {wait}"));
+            waits.push((name, since(step.from_ns), since(step.to_ns)));
         }
     }
 

@@ -59,6 +59,7 @@ pub(super) fn waterfall<'a>(
             at: since(span.start_ns),
             took: span.duration_ns(),
             failed: span.has_failed(),
+            is_cause: request.reason.as_ref().is_some_and(|it| it.span == Some(span.span_id)),
             wait: wait(span),
             attributes: attributes(span, assembly.has_inferred_parent(*at)),
             events: span
@@ -135,6 +136,12 @@ fn keep_longest(
 fn wait(span: &Span) -> Option<&'static str> {
     let name = span.text("wait.state")?;
     WaitState::ALL.iter().copied().find(|state| state.as_str() == name).map(wait_label)
+}
+
+/// Returns the service and the name of a span, as its bar has them.
+pub(super) fn span_label(traces: &TraceSet, span: &Span) -> String {
+    let label = format!("{} {}", service(traces, span), truncate(&span.operation(), MAX_NAME));
+    label.trim().to_owned()
 }
 
 fn service(traces: &TraceSet, span: &Span) -> String {

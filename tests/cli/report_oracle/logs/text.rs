@@ -317,6 +317,16 @@ fn check_other_findings(all: &Group<'_>, report: &str) -> Checked {
         named.push(group.0[0].delay);
     }
 
+    // A wait without a cause is a part of the last row of the table.
+    let rows = table(above, "requests  ");
+    for item in rows.iter().filter_map(|row| row.last()?.strip_prefix("- ")) {
+        let (wait, size) = item.rsplit_once("; ").ok_or(format!("{item:?} has no size"))?;
+        let headline = format!("{wait}, and the log does not show why");
+        let group = finding(all, &headline).ok_or(format!("no request has the wait {item:?}"))?;
+        same(wait, size.split(' ').next().unwrap(), &group.count().to_string())?;
+        named.push(group.0[0].delay);
+    }
+
     // The table by cause counts the causes that it does not name.
     let has_table = above.contains("These took");
     let delays = all.by(|request| request.delay).into_keys();

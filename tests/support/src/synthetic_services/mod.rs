@@ -47,3 +47,8 @@ pub fn make(seed: u64) -> Made {
 pub fn make_with(seed: u64, cause: Cause) -> Made {
     run::run(&Shop::plan(seed, cause), seed)
 }
+
+/// Whether a report has a finding for the cause of a seed. The other causes are only rows of its tables.
+pub fn is_found_as_cause(seed: u64) -> bool {
+    !matches!(Cause::of(seed), Cause::CallsInSequence | Cause::FirstCall)
+}

@@ -7,7 +7,7 @@ pub use crate::attribution::critical_path::{
     CriticalPath, Step, StepKind, critical_path, last_end_ns, request_path,
 };
 pub use crate::attribution::one_way_tasks::is_one_way_task;
-pub use crate::attribution::path_breakdown::queues::budgeted_steps;
+pub use crate::attribution::path_breakdown::queues::{RequestSteps, budgeted_steps};
 pub use crate::attribution::path_breakdown::repair::assemble;
 pub use crate::attribution::path_breakdown::rows::{TimeTable, sum_of_rows};
 pub use crate::attribution::problems::{Problem, ProblemKind, problems};

@@ -25,7 +25,7 @@ use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::internal::model::read_stages::STAGES;
 
 use raftlens_tracer::model::conventions::FUNCTION;
-use raftlens_tracer::model::{Span, TraceSet, WaitState};
+use raftlens_tracer::model::{Span, TraceId, TraceSet, WaitState};
 
 use super::sample::is_of_tail_sample;
 use super::{CallFlowOptions, IsNormal};
@@ -92,6 +92,21 @@ impl<'a> ReadMap<'a> {
             noun: "read",
             is_tail_sample: false,
         }
+    }
+
+    /// Lets each row remember the traces that it counts.
+    pub(super) fn list_traces(&mut self) {
+        self.reference.lists_traces = true;
+        self.subject.lists_traces = true;
+    }
+
+    /// Returns those traces for each row.
+    pub(super) fn traces(&self) -> Vec<Vec<TraceId>> {
+        let of_row = |row: ReadMapRow| {
+            let visits = [&self.reference, &self.subject].map(|tally| tally.visits(row));
+            visits.into_iter().flatten().flat_map(|it| it.traces.iter().copied()).collect()
+        };
+        self.rows().into_iter().map(of_row).collect()
     }
 
     /// Adds some reads of the only run.

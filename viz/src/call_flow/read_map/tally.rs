@@ -6,6 +6,7 @@ use raftlens_graph::internal::Latency;
 use raftlens_tracer::analysis::WaitState;
 use raftlens_tracer::internal::analysis::figures::StatementTimes;
 use raftlens_tracer::internal::analysis::spans::{Attribution, SharedRounds};
+use raftlens_tracer::model::TraceId;
 
 use super::stops::{Stop, Stops};
 use super::way::{Branch, Outcome, Recording, Way};
@@ -25,10 +26,13 @@ pub(super) struct Visits {
     pub(super) waited: u64,
     /// The number on the line through it, with those that have no such step.
     pub(super) passed: u64,
+    /// The traces of `times`, if the tally lists them.
+    pub(super) traces: Vec<TraceId>,
 }
 
 impl Visits {
-    fn add(&mut self, ns: u64) {
+    fn add(&mut self, ns: u64, trace: Option<TraceId>) {
+        self.traces.extend(trace);
         self.times.record(ns);
         self.max_ns = self.max_ns.max(ns);
         self.waited += u64::from(ns > 0);
@@ -92,6 +96,7 @@ pub(super) struct Tally {
     pub(super) reasons: TextCounts,
     pub(super) shared_rounds: SharedRounds,
     pub(super) statements: StatementTimes,
+    pub(super) lists_traces: bool,
 }
 
 impl Default for Tally {
@@ -104,6 +109,7 @@ impl Default for Tally {
             reasons: TextCounts::default(),
             shared_rounds: SharedRounds::default(),
             statements: StatementTimes::default(),
+            lists_traces: false,
         }
     }
 }
@@ -114,6 +120,7 @@ impl Tally {
         *self.ways.entry((way.passed, way.branch)).or_default() += 1;
         self.shared_rounds.add(&read.facts);
         self.statements.add(read);
+        let trace = self.lists_traces.then_some(read.trace_id);
 
         for stop in way.passed.iter() {
             let ns =
@@ -134,23 +141,23 @@ impl Tally {
             let visits = &mut self.stops[stop.index()];
             visits.passed += 1;
             if ns > 0 || !is_optional {
-                visits.add(ns);
+                visits.add(ns, trace);
             }
         }
 
         if way.outcome != Outcome::Served {
-            self.add_exit(way);
+            self.add_exit(way, trace);
         }
         if way.passed.has(Stop::ROUTE) {
             self.reasons.add(&reason(read), 1);
         }
     }
 
-    fn add_exit(&mut self, way: &Way<'_>) {
+    fn add_exit(&mut self, way: &Way<'_>, trace: Option<TraceId>) {
         let last = way.shown.iter().next_back().unwrap_or(Stop::Request);
         let exit = self.exits.entry(last.index()).or_default();
 
-        exit.visits.add(way.exit_ns);
+        exit.visits.add(way.exit_ns, trace);
         match way.outcome {
             Outcome::Failed(error) => exit.errors.add(error, 1),
             Outcome::Unfinished | Outcome::Served => exit.unfinished += 1,

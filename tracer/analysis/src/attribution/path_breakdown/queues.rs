@@ -1,5 +1,6 @@
 //! Finds the time that messages spent in queues, and takes it from the callers that waited meanwhile.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use raftlens_model::SpanKind;
@@ -7,7 +8,7 @@ use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 
 use super::PathBreakdown;
-use crate::attribution::critical_path::{Step, StepKind};
+use crate::attribution::critical_path::{CriticalPath, Step, StepKind};
 use crate::stats::periods::{length, overlap};
 
 /// The interval in which the message of a consumer was queued.
@@ -110,4 +111,42 @@ pub fn late_start_ns<S: SpanSet>(assembly: &Assembly<'_, S>, breakdown: &PathBre
 /// Returns the steps that a budget counts of the request with this root span.
 pub fn budgeted_steps(assembly: &Assembly<'_>, root: usize) -> Vec<Step> {
     PathBreakdown::new(assembly, root).path.steps
+}
+
+/// The time of one request, as the table of steps counts it.
+#[derive(Clone, Debug)]
+pub struct RequestSteps {
+    /// The critical path, up to the response.
+    pub path: CriticalPath,
+    /// The parts of its queue waits that follow the response.
+    pub late_waits: Vec<Step>,
+    /// The spans that waited in a queue, as indices into the span set.
+    consumers: BTreeSet<usize>,
+}
+
+impl RequestSteps {
+    pub fn new(assembly: &Assembly<'_>, root: usize) -> RequestSteps {
+        let breakdown = PathBreakdown::new(assembly, root);
+        let start_ns = assembly.traces().view(root).map_or(0, SpanView::start_ns);
+        let end_ns = start_ns.saturating_add(breakdown.duration_ns);
+
+        let waits = Vec::from_iter(breakdown.queue_waits.iter().map(|wait| wait.step(&breakdown)));
+        let late = waits.iter().filter(|wait| wait.to_ns > end_ns);
+        RequestSteps {
+            late_waits: late.map(|it| Step { from_ns: it.from_ns.max(end_ns), ..*it }).collect(),
+            consumers: waits.iter().map(|wait| wait.span).collect(),
+            path: breakdown.path,
+        }
+    }
+
+    /// Returns each step, with the name of its wait if it lies before its span.
+    pub fn iter(&self) -> impl Iterator<Item = (&Step, Option<&'static str>)> {
+        let wait = |step: &Step| match step.doing {
+            StepKind::Running => None,
+            _ if self.consumers.contains(&step.span) => Some("queue wait"),
+            _ => Some("pause"),
+        };
+        let late = self.late_waits.iter().map(|step| (step, Some("queue wait after the response")));
+        self.path.steps.iter().map(move |step| (step, wait(step))).chain(late)
+    }
 }

@@ -58,7 +58,7 @@ pub fn table(
         (None, _) => {}
         (Some(row), _) if causes.section == Section::Logs => {
             add(row, "the logs do not show why".to_owned());
-            for wait in findings.iter().filter(|finding| is_unexplained_wait(finding)).take(limit) {
+            for wait in listed_waits(findings, limit) {
                 let ns = wait.impact.excess_ns;
                 let percent = (ns as f64 * 100.0 / causes.total.lost_ns.max(1) as f64).round();
                 let share = CauseRow { percent: percent as _, ..CauseRow::new(0, 0, ns) };
@@ -100,8 +100,13 @@ pub fn table(
     table
 }
 
+/// Returns the findings that are parts of the row without a cause.
+pub fn listed_waits(findings: &[Finding], limit: usize) -> impl Iterator<Item = &Finding> {
+    findings.iter().filter(|finding| is_unexplained_wait(finding)).take(limit)
+}
+
 /// Whether a finding only says where logged requests waited. It is a part of the row without a cause.
-pub(super) fn is_unexplained_wait(finding: &Finding) -> bool {
+fn is_unexplained_wait(finding: &Finding) -> bool {
     finding.basis == Basis::LoggedRequests
         && finding.tag().is_none()
         && finding.impact.row.is_none()

@@ -29,9 +29,8 @@ pub fn blocks(document: &mut Document, all: &[&Finding], top: usize, has_table: 
 
 /// Lists at most `limit` findings, other than those in the table by cause.
 pub fn list(document: &mut Document, findings: &[&Finding], limit: usize, has_table: bool) {
-    let has_row =
-        |finding: &Finding| finding.impact.row.is_some() || causes::is_unexplained_wait(finding);
-    let listed = Vec::from_iter(findings.iter().filter(|finding| !has_table || !has_row(finding)));
+    let listed: Vec<_> =
+        findings.iter().filter(|finding| !has_table || finding.impact.row.is_none()).collect();
     if !listed.is_empty() {
         document.heading("other findings (--verbose for details):");
     }

@@ -32,24 +32,21 @@ struct Traffic {
     by_operation: Vec<Vec<Placed>>,
     /// The number of requests in the target and in the reference.
     requests: [f64; 2],
-    /// The total duration of those in the reference, in nanoseconds.
-    reference_ns: f64,
 }
 
 /// Returns the operation whose additional calls take the most time, if any does.
 pub(super) fn candidate(cx: &Context<'_>, periods: Periods<'_>) -> Option<Candidate> {
     let (data, traffic) = (cx.data, Traffic::new(cx, periods));
-    let mean_ns = traffic.reference_ns / traffic.requests[1];
-    let least_ns = (mean_ns * TUNING.diffuse_slowdown).max(TUNING.min_excess_ns);
-
     let mut increases = Vec::new();
     for (operation, calls) in (0..).zip(&traffic.by_operation) {
         let [before, after] = [1, 0].map(|side| traffic.per_request(cx, calls, side));
         if after >= before * TUNING.volume_ratio {
-            increases.push(((after - before) * normal_ns(cx, calls), operation, [before, after]));
+            let added_ns = (after - before) * normal_ns(cx, calls);
+            if slows_its_requests(cx, calls, added_ns * traffic.requests[0]) {
+                increases.push((added_ns, operation, [before, after]));
+            }
         }
     }
-    increases.retain(|(added_ns, ..)| *added_ns >= least_ns);
     increases.sort_by(|a, b| b.0.total_cmp(&a.0));
 
     increases.into_iter().take(EXAMINED_MAX).find_map(|(added_ns, operation, counts)| {
@@ -76,7 +73,7 @@ pub(super) fn candidate(cx: &Context<'_>, periods: Periods<'_>) -> Option<Candid
 impl Traffic {
     fn new(cx: &Context<'_>, periods: Periods<'_>) -> Traffic {
         let by_operation = vec![Vec::new(); cx.data.operations().len()];
-        let mut traffic = Traffic { by_operation, requests: [0.0; 2], reference_ns: 0.0 };
+        let mut traffic = Traffic { by_operation, requests: [0.0; 2] };
 
         for (at, row) in (0..).zip(&cx.data.rows) {
             // Calls that lost their request are no traffic.
@@ -84,9 +81,6 @@ impl Traffic {
                 continue;
             };
             traffic.requests[side] += row.weight;
-            if side == 1 {
-                traffic.reference_ns += row.weight * row.net_ns() as f64;
-            }
 
             // Failed attempts belong to the finding on retries.
             let has_retries = row.labels.iter().any(|label| label.pattern == Pattern::Retries);
@@ -107,6 +101,18 @@ impl Traffic {
         let count: f64 = own.map(|placed| cx.data.row(placed.row).weight * placed.count).sum();
         count / self.requests[side]
     }
+}
+
+/// Whether `added_ns` is a regression of the target's requests that make these calls.
+fn slows_its_requests(cx: &Context<'_>, calls: &[Placed], added_ns: f64) -> bool {
+    let (mut requests, mut total_ns) = (0.0, 0.0);
+    for of_row in calls.chunk_by(|one, other| one.row == other.row).filter(|it| it[0].side == 0) {
+        let row = cx.data.row(of_row[0].row);
+        requests += row.weight;
+        total_ns += row.weight * row.net_ns() as f64;
+    }
+    added_ns >= (total_ns - added_ns) * TUNING.diffuse_slowdown
+        && added_ns >= requests * TUNING.min_excess_ns
 }
 
 /// Returns the time of the target's calls, with that of their descendants.

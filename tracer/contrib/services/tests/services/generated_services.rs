@@ -7,12 +7,9 @@
 
 use raftlens_analysis::internal::analysis::pipeline::Pipeline;
 use raftlens_analysis::{Options, ReasonKind};
-use raftlens_test_support::synthetic_services::{Cause, make, make_with};
+use raftlens_test_support::synthetic_services::{Cause, is_found_as_cause, make, make_with};
 
 use crate::analyzed::analyzed;
-
-/// The injected causes for which the table of steps has a row, and the report has no finding.
-const ROWS_ONLY: [&str; 3] = ["calls_in_sequence", "on_the_way", "first_call"];
 
 #[test]
 #[ignore = "long: an accuracy rate needs all its seeds"]
@@ -22,7 +19,7 @@ fn injected_causes_are_the_first_finding_long_test() {
     let (mut right, mut clean_right, mut all, mut clean) = (0, 0, 0, 0);
     for seed in first.parse::<u64>().unwrap()..=last.parse().unwrap() {
         let made = make(seed);
-        if made.causes.iter().any(|cause| ROWS_ONLY.iter().any(|kind| cause.starts_with(kind))) {
+        if !is_found_as_cause(seed) {
             continue;
         }
         let analysis = analyzed(made.traces);

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use raftlens_analysis::internal::attribution::critical_path::{critical_path, request_path};
+use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
 use raftlens_analysis::{Analysis, Options};
 use raftlens_model::SpanKind::{Client, Internal, Server, Unspecified};
 use raftlens_model::internal::assemble::Assembly;
@@ -47,7 +48,8 @@ fn a_span_that_ends_with_concurrent_work_hands_its_time_over() {
         ("pull", Internal, 0, 3, 9, 8_000),
     ];
     assert_eq!(longest(&watcher), ("pull", 9_010));
-    assert!(Assembly::new(&trace(&watcher)).has_inferred_parent(2));
+    let waits = PathBreakdown::new(&Assembly::new(&trace(&watcher)), 0).waits;
+    assert_eq!(Vec::from_iter(waits.iter().map(|wait| (wait.waiter, wait.work))), [(1, 2)]);
     assert_eq!(critical_path(&Assembly::new(&trace(&watcher)), 0).by_span()[0].0, 1);
 
     let enclosed = [

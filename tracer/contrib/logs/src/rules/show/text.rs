@@ -125,6 +125,13 @@ pub(super) fn render(
         // Whoever passes one statement asks where its time went.
         log_facts::add_steps(document.blank(), &found.facts, only);
     }
+    if has_table {
+        let in_table =
+            causes::listed_waits(&text.analysis.report().findings, top.min(limits.causes));
+        for wait in in_table {
+            others.retain(|finding| !std::ptr::eq(*finding, wait));
+        }
+    }
     let listed = top.saturating_sub(1).min(limits.causes).min(limits.other_findings);
     findings::list(document, &others, listed, has_table);
     changes::point_to_another(document, &lists);
