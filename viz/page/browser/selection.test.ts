@@ -80,7 +80,11 @@ test("a finding and a step stay selected when a second batch arrives", async () 
   await send(endpoint, readFileSync(seed(8), "utf8"));
   const reads = slow(seed(7)).reads + slow(seed(8)).reads;
   await page.waitForSelector(`.counts >> text=${reads.toLocaleString("en")} reads`);
-  assert.ok(first > 0 && served > 0 && (await selected(page)) >= served);
+  assert.ok(first > 0 && served > 0);
+  await page.waitForFunction(
+    (least) => Number(document.querySelector(".found b")?.textContent) >= least,
+    served,
+  );
   assert.match(await text(page, ".answers .chosen"), /^disk_sync/);
   assert.deepEqual(faults, []);
 });
@@ -121,20 +125,28 @@ test("each node, lane and finding selects the requests that it counts", async ()
     }
     for (let at = 0; at < (await page.locator(".incident .hit").count()); at++) {
       const count = await choose(".incident .hit", at);
-      assert.ok(count > 0 && (input !== seed(7) || count <= report.slow), `lane ${at}: ${count}`);
+      assert.ok(
+        count > 0 && (input !== seed(7) || count <= report.findings[0].affected),
+        `lane ${at}: ${count}`,
+      );
     }
 
     await page.keyboard.press("2");
     await page.waitForSelector(".box");
     const href = (await page.locator(".canvas image").getAttribute("href")) ?? "";
-    const drawn = [...decodeURIComponent(href).matchAll(/<title>[^<]*?([\d,]+) calls?/g)];
-    assert.equal(drawn.length, await page.locator(".box").count());
-    for (const [at, [, calls = ""]] of drawn.entries()) {
-      const title = (await page.locator(".box title").nth(at).textContent()) ?? "";
-      const requests = number(title.split(": ").at(-1) ?? "");
+    const nodes = decodeURIComponent(href).matchAll(/data-identity="([^"]*)" data-calls="(\d+)"/g);
+    const calls = new Map([...nodes].map(([, identity, count]) => [identity, Number(count)]));
+    assert.equal(calls.size, await page.locator(".box").count());
+    for (const box of await page.locator(".box").all()) {
+      await box.press("Enter");
+      const count = await selected(page);
+      const step = new URLSearchParams(new URL(page.url()).hash.slice(1)).get("step") ?? "";
       // Each request of the shop makes three of these calls.
-      assert.equal(requests * (title.startsWith("redis") ? 3 : 1), number(calls), title);
-      assert.equal(await choose(".box", at), requests, title);
+      assert.equal(
+        count * (step === "redis GET" ? 3 : 1),
+        calls.get(step.replaceAll("'", "&#39;")),
+        step,
+      );
     }
     assert.deepEqual(faults, []);
   }
@@ -156,7 +168,7 @@ test("a queue wait after the response is in the budget, the comparison and the w
   // 80 of 200 requests wait for 2,988 ms after their response.
   assert.match(
     await text(page, ".budget li"),
-    /^after the response: mail orders process, queue wait 1\.20 s/,
+    /^after the response: mail orders process, queue wait 1\.2 s/,
   );
   await page.keyboard.press("3");
   assert.match(await text(page, ".compare tbody tr"), /queue wait after the response mail 2\.99 s/);
@@ -166,27 +178,28 @@ test("a queue wait after the response is in the budget, the comparison and the w
 });
 
 test("the figures of a sampled file are those of all requests", async () => {
-  const input = file("large.jsonl", shop(1_500_000 / 2).text);
+  const input = file("large.jsonl", shop(750_000).text);
   raftlens("view", input, "-o", join(folder, "large.html"));
   const { page } = await visit(`file://${join(folder, "large.html")}#tab=compare&find=web`);
-  assert.match(await text(page, ".notes"), /1 in \d+ of the others/);
+  assert.match(await text(page, ".notes"), /random sample of/);
 
   await selected(page);
   const [budget] = slow(input).budgets;
   const [requests = "", p50 = ""] = (await text(page, ".side.A .detail")).split(" · p50 ");
   assert.equal(number(requests), budget.requests);
   assert.ok(Math.abs(Number.parseFloat(p50) / (budget.p50_ns / 1e6) - 1) < 0.02, p50);
+  // The page has 2,000 of the requests, and half of those are slow.
   const bank = budget.rows.find((row: { name: string }) => row.name === "payment POST bank");
   const mean = Number.parseFloat(await text(page, ".compare tbody td"));
-  assert.ok(Math.abs(mean / (bank.time_ns / budget.requests / 1e6) - 1) < 0.02, `${mean}`);
+  assert.ok(Math.abs(mean / (bank.time_ns / budget.requests / 1e6) - 1) < 0.05, `${mean}`);
 });
 
 test("a typical read has the mode of the slow one", async () => {
-  const { page } = await visit(`${(await serve(seed(7))).url}#find=slow "leader's response"`);
+  const { page } = await visit(`${(await serve(seed(7))).url}#find=slow "response in transit"`);
   await selected(page);
   await page.keyboard.press("Enter");
   await page.click("text=Compare with typical");
-  assert.match(await text(page, ".request article:last-child .lines"), /leader/);
+  assert.match(await text(page, ".request article:last-child .lines"), /response in transit/);
 });
 
 test("a file from a live page is not live, and has its selection; an open request grows", async () => {

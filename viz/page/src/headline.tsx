@@ -32,7 +32,11 @@ export function Headline({ store, data }: { store: Store; data: Overview }) {
   // An open request needs the room.
   const isBrief = store.view.request !== "";
   const { selection } = store.view;
-  const selected = isEverything(selection) || selection.answer ? null : store.rows().rows;
+  const selected = store.rows().rows;
+  const part =
+    isEverything(selection) || selection.answer
+      ? []
+      : [`${count(findingOf(data, selected)[1])} of the ${count(selected.length)} selected`];
 
   return (
     <section class="headline" aria-label="Main finding">
@@ -41,15 +45,9 @@ export function Headline({ store, data }: { store: Store; data: Overview }) {
           <b class="kind">{plain(label, 80)}: </b>
           <span class="sentence">{plain(headline)}</span>
         </h2>
-        {!isBrief && selected && (
-          <p class="detail">
-            It has {count(findingOf(data, selected)[1])} of the{" "}
-            {counted(selected.length, "selected request")}.
-          </p>
-        )}
         {!isBrief && (
           <details class="evidence">
-            <summary title="Evidence">{summary.join(" · ")}</summary>
+            <summary title="Evidence">{[...part, ...summary].join(" · ")}</summary>
             {evidence.slice(summary.length).map((line) => (
               <p key={line}>{plain(line)}</p>
             ))}

@@ -134,6 +134,8 @@ class HeatPlot {
   private base_ms = 0;
   private cells = new Map<number, Cell>();
   private shown = "";
+  /** Whether the pointer was last released where it went down. uPlot reports that as a drag too. */
+  private isClick = false;
   private rows: Uint32Array | null = null;
 
   constructor(
@@ -196,7 +198,8 @@ class HeatPlot {
     );
     this.plot.over.addEventListener("pointerdown", (down) => {
       const release = (up: PointerEvent) => {
-        if (Math.hypot(up.x - down.x, up.y - down.y) < 3) this.clicked();
+        this.isClick = Math.hypot(up.x - down.x, up.y - down.y) < 3;
+        if (this.isClick) this.clicked();
       };
       addEventListener("pointerup", release, { once: true });
     });
@@ -221,6 +224,8 @@ class HeatPlot {
 
   /** Shows what has changed, if anything has. */
   show() {
+    // What is above the plot may have changed its height.
+    this.plot.syncRect(true);
     const { request, beside, selection } = this.store.view;
     const { theme } = document.documentElement.dataset;
     const { rows } = this.store.rows();
@@ -410,7 +415,7 @@ class HeatPlot {
 
   private selected() {
     const { left, top, width, height } = this.plot.select;
-    if (width < 3 && height < 3) return;
+    if (this.isClick) return this.mark();
     const { over } = this.plot;
     const isWhole = (length: number, all: number) => length >= all - 1;
     const ns = (x: number) => Math.max(0, (this.plot.posToVal(x, "x") - this.base_ms) * 1e6);

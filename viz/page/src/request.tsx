@@ -23,7 +23,7 @@ export function Request({ store }: { store: Store }) {
   const { request, beside } = store.view;
   const first = useTimeline(store, request);
   const second = useTimeline(store, beside);
-  const longest = Math.max(lengthOf(first.timeline), lengthOf(second.timeline));
+  const longest = Math.max(extentOf(first.timeline), extentOf(second.timeline));
   const colors = useMemo(
     () => order([first.timeline, second.timeline]),
     [first.timeline, second.timeline],
@@ -43,6 +43,12 @@ export function Request({ store }: { store: Store }) {
 function lengthOf(timeline: Timeline | null): number {
   if (!timeline?.verdict) return timeline?.took ?? 0;
   return timeline.waits.reduce((end, [, , to]) => Math.max(end, to), timeline.took);
+}
+
+/** Returns its length, or the end of the span at fault if that is later. */
+function extentOf(timeline: Timeline | null): number {
+  const { at = 0, took = 0 } = timeline?.spans.find((span) => span.is_cause) ?? {};
+  return Math.max(lengthOf(timeline), at + took);
 }
 
 interface Loaded {
