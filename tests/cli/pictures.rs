@@ -9,7 +9,7 @@ use raftlens_test_support::{Sweep, synthetic_services};
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Place, Retain, analyze};
 use raftlens_tracer::internal::model::view::SpanView as _;
 use raftlens_tracer::internal::show::incident::{Incident, MarkKind};
-use raftlens_tracer::internal::show::sequence::{ActivationKind, MessageKind, Sequence};
+use raftlens_tracer::internal::show::request_view::{ActivationKind, MessageKind, RequestView};
 use raftlens_tracer::model::{
     Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
@@ -127,7 +127,7 @@ fn check_timeline(analysis: &Analysis, finding: &Finding, recorded: &Recorded) {
 }
 
 fn check_sequence(analysis: &Analysis, trace: TraceId, recorded: &Recorded) {
-    let diagram = Sequence::new(analysis, Some(trace)).unwrap();
+    let diagram = RequestView::new(analysis, Some(trace)).unwrap();
     let (svg, title) = (sequence::svg(&diagram), &diagram.title);
     check_text(&svg, title, "lifeline", &["activation", "message", "axis", "legend"]);
     assert_legible(&svg);

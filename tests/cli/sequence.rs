@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use raftlens_tracer::analysis::{Analysis, Options};
-use raftlens_tracer::internal::show::sequence::{ActivationKind, Emphasis, Sequence};
+use raftlens_tracer::internal::show::request_view::{ActivationKind, Emphasis, RequestView};
 use raftlens_tracer::model::{
     Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
@@ -138,13 +138,13 @@ impl Recording {
     }
 
     /// Returns the diagram of the latest trace.
-    fn diagram(&self) -> Sequence {
+    fn diagram(&self) -> RequestView {
         let analysis = Analysis::from_traces(self.traces.clone(), &Options::default());
-        Sequence::new(&analysis, Some(TraceId(self.trace))).unwrap()
+        RequestView::new(&analysis, Some(TraceId(self.trace))).unwrap()
     }
 }
 
-fn names(diagram: &Sequence) -> Vec<&str> {
+fn names(diagram: &RequestView) -> Vec<&str> {
     diagram.lifelines.iter().map(|lifeline| &*lifeline.name).collect()
 }
 
@@ -339,7 +339,7 @@ fn our_read_names_its_stages_and_mermaid_overlaps_its_waits() {
     for stage in ["async_snapshot", "route", "propose", "inspect", "apply_reads"] {
         assert!(text.contains(stage), "{stage}: {text}");
     }
-    let before = &text[..text.find(": time in fsync").unwrap()];
+    let before = &text[..text.find(": Raft thread#58; fsync").unwrap()];
     assert!(
         before.matches(" activate ").count() >= before.matches(" deactivate ").count() + 2,
         "{text}"

@@ -5,7 +5,6 @@ use clap::ValueEnum;
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::internal::show::request_view::RequestView;
-use raftlens_viz::sequence::Sequence;
 
 use super::others::Choice;
 use crate::cmd::Usage;
@@ -50,7 +49,7 @@ pub(super) fn write(
 
     if is_waterfall {
         let Some(mut waterfall) =
-            choice.trace.and_then(|id| RequestView::new(analysis, assembly, id))
+            choice.trace.and_then(|id| RequestView::waterfall(analysis, assembly, id))
         else {
             bail!(Usage(
                 "--picture waterfall: the finding has no request; use `--picture sequence`".into()
@@ -63,7 +62,7 @@ pub(super) fn write(
         return Ok(true);
     }
 
-    let Some(mut diagram) = Sequence::new(analysis, choice.trace) else { return Ok(false) };
+    let Some(mut diagram) = RequestView::new(analysis, choice.trace) else { return Ok(false) };
     diagram.note_choice(choice.describe());
     output.write_sequence(diagram)?;
     Ok(true)

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use raftlens_graph::internal::{Point, number, units};
 use raftlens_tracer::internal::model::duration::write_duration;
 use raftlens_tracer::internal::show::incident::{Incident, Requests, SignalPlot};
-use raftlens_tracer::internal::show::sequence::Emphasis;
+use raftlens_tracer::internal::show::request_view::Emphasis;
 use raftlens_tracer::model::TraceId;
 
 use super::curves::{self, Stroke};

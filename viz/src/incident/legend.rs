@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use raftlens_graph::internal::{Point, Rect};
 use raftlens_tracer::internal::show::incident::{Incident, MarkKind};
-use raftlens_tracer::internal::show::sequence::Emphasis;
+use raftlens_tracer::internal::show::request_view::Emphasis;
 
 use super::lanes::{Style, draw_marks, unobserved};
 use super::{latency, overview};

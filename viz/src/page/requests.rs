@@ -9,7 +9,7 @@ use raftlens_tracer::analysis::{Analysis, Basis, Class};
 use raftlens_tracer::conventions::OWNER;
 use raftlens_tracer::internal::analysis::spans::{RequestSteps, assemble};
 use raftlens_tracer::internal::model::view::{Key, SpanView as _};
-use raftlens_tracer::internal::show::sequence::NodeWork;
+use raftlens_tracer::internal::show::request_view::NodeWork;
 use raftlens_tracer::model::{ArcStr, Attribute, Span, TraceId, TraceSet, Value};
 
 use super::operations::Operations;

@@ -10,7 +10,7 @@ use raftlens_tracer::conventions::LINK_KIND;
 use raftlens_tracer::internal::analysis::spans::{RequestSteps, assemble};
 use raftlens_tracer::internal::model::assemble::{Assembly, HandOver};
 use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
-use raftlens_tracer::internal::show::sequence::Sequence;
+use raftlens_tracer::internal::show::request_view::RequestView;
 use raftlens_tracer::model::{Link, Value};
 
 use super::content::Content;
@@ -102,7 +102,7 @@ pub(super) fn diagram(page: &Content, request: &Request) -> Option<Diagram> {
         findings.iter().flat_map(|found| found.examples.iter().zip(&found.service().culprits));
     let culprit = culprits.find(|(example, _)| **example == id).map(|(_, culprit)| *culprit);
     let traces = batch.with_linked(id, culprit);
-    let drawn = Sequence::from_spans(&batch.analysis, &assemble(&traces), id, &batch.work)?;
+    let drawn = RequestView::from_spans(&batch.analysis, &assemble(&traces), id, &batch.work)?;
     let (svg, mermaid) = (sequence::svg(&drawn), sequence::mermaid(&drawn));
 
     // The diagram may begin at the application's request around this one.

@@ -5,8 +5,8 @@
 //! proportion to its time, or further if an arrow or a label needs the room. That is the longest
 //! path through a graph of minimum distances, and bisection finds the scale that fills the height.
 
-use raftlens_tracer::internal::show::sequence::{
-    Activation, ActivationKind, Emphasis, Message, MessageKind, Sequence,
+use raftlens_tracer::internal::show::request_view::{
+    Activation, ActivationKind, Emphasis, Message, MessageKind, RequestView,
 };
 
 use super::labels::Text;
@@ -28,7 +28,7 @@ pub(super) const MIN_LABEL_WIDTH: f64 = 84.0;
 const LABEL_INSET: f64 = 30.0;
 
 /// Returns the x of each lifeline. The space beside each is in proportion to its widest label.
-pub(super) fn columns(sequence: &Sequence) -> Vec<f64> {
+pub(super) fn columns(sequence: &RequestView) -> Vec<f64> {
     let count = sequence.lifelines.len();
     // Space `n` is to the left of lifeline `n`.
     let mut spaces = vec![120.0_f64; count + 1];
@@ -88,7 +88,7 @@ type Moment = (u64, usize);
 
 /// The y of every moment of a diagram.
 pub(super) struct TimeAxis<'a> {
-    sequence: &'a Sequence,
+    sequence: &'a RequestView,
     moments: Vec<Moment>,
     ys: Vec<f64>,
 }
@@ -97,7 +97,7 @@ impl<'a> TimeAxis<'a> {
     /// Lays the moments out from `top`, over `height` if their labels fit into it. Each label gets
     /// `stretch` times its own height.
     pub(super) fn new(
-        sequence: &'a Sequence,
+        sequence: &'a RequestView,
         columns: &[f64],
         top: f64,
         height: f64,

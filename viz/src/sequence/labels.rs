@@ -5,7 +5,7 @@
 //! preference.
 
 use raftlens_graph::internal::{Line, Point, Rect};
-use raftlens_tracer::internal::show::sequence::{Emphasis, Label};
+use raftlens_tracer::internal::show::request_view::{Emphasis, Label};
 
 use crate::canvas::{Anchor, BOLD_FACTOR, SMALL, wrap_within};
 

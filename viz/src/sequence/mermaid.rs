@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use raftlens_graph::internal::printable;
 use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::show::sequence::{Emphasis, Label, MessageKind, Sequence};
+use raftlens_tracer::internal::show::request_view::{Emphasis, Label, MessageKind, RequestView};
 
 const INFERRED: &str = "(inferred)";
 /// Maximum length of a line of text, in characters.
@@ -16,7 +16,7 @@ const MAX_LENGTH: usize = 200;
 const HIGHLIGHT: &str = "rect rgba(234, 88, 12, 0.25)";
 
 /// Returns `sequence` as Mermaid source, which GitHub and GitLab render in Markdown.
-pub fn mermaid(sequence: &Sequence) -> String {
+pub fn mermaid(sequence: &RequestView) -> String {
     let mut lines = vec![format!("title {}", escaped(&sequence.title))];
     for (at, lifeline) in sequence.lifelines.iter().enumerate() {
         let name = joined([&lifeline.name, &lifeline.role]);
@@ -61,7 +61,7 @@ struct Statement {
 }
 
 /// Returns the messages, notes and activation boxes in time order.
-fn statements(sequence: &Sequence) -> Vec<Statement> {
+fn statements(sequence: &RequestView) -> Vec<Statement> {
     let mut all = Vec::new();
     for (at, message) in sequence.messages.iter().enumerate() {
         let (from, to) = (message.from, message.to);
@@ -115,7 +115,7 @@ fn statements(sequence: &Sequence) -> Vec<Statement> {
 }
 
 /// Writes a time relative to the start of the request.
-fn offset(sequence: &Sequence, ns: u64) -> String {
+fn offset(sequence: &RequestView, ns: u64) -> String {
     let start_ns = sequence.time_ns.start;
     format!("{}{}", if ns < start_ns { "-" } else { "" }, write_duration(ns.abs_diff(start_ns)))
 }

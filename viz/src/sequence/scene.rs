@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 
 use raftlens_graph::internal::{Line, Point, Rect};
-use raftlens_tracer::internal::show::sequence::{
-    Activation, ActivationKind, Emphasis, MessageKind, Sequence,
+use raftlens_tracer::internal::show::request_view::{
+    Activation, ActivationKind, Emphasis, MessageKind, RequestView,
 };
 
 use super::axes::{AXIS_X, MIN_LABEL_WIDTH, TimeAxis, columns, prefers_left};
@@ -24,7 +24,7 @@ const STRETCHES: [f64; 4] = [1.2, 1.5, 1.9, 2.5];
 /// The lowest end of the lifelines that stretching may cause: a page of 1,100 pixels, less the legend.
 const MAX_BOTTOM: f64 = 1_010.0;
 
-/// The geometry of a diagram. Each list is parallel to that of the [`Sequence`].
+/// The geometry of a diagram. Each list is parallel to that of the [`RequestView`].
 pub(super) struct Scene {
     pub(super) columns: Vec<f64>,
     pub(super) bars: Vec<(Rect, Option<Placed>)>,
@@ -40,7 +40,7 @@ pub(super) struct Scene {
 
 impl Scene {
     /// Lays `sequence` out below `top`, and above `bottom` if it fits.
-    pub(super) fn new(sequence: &Sequence, top: f64, bottom: f64) -> Scene {
+    pub(super) fn new(sequence: &RequestView, top: f64, bottom: f64) -> Scene {
         let mut best = Scene::stretched(sequence, top, bottom, 1.0);
 
         // The width is fixed, so a crowded diagram can only grow downwards.
@@ -56,7 +56,7 @@ impl Scene {
         best
     }
 
-    fn stretched(sequence: &Sequence, top: f64, bottom: f64, stretch: f64) -> Scene {
+    fn stretched(sequence: &RequestView, top: f64, bottom: f64, stretch: f64) -> Scene {
         let columns = columns(sequence);
         let first_y = top + 30.0 * stretch;
         let axis = TimeAxis::new(sequence, &columns, first_y, bottom - top - 44.0, stretch);
@@ -95,7 +95,7 @@ impl Scene {
         self.columns.get(lifeline).copied().unwrap_or(AXIS_X)
     }
 
-    fn bar(&self, sequence: &Sequence, axis: &TimeAxis<'_>, bar: &Activation) -> Rect {
+    fn bar(&self, sequence: &RequestView, axis: &TimeAxis<'_>, bar: &Activation) -> Rect {
         let [top, bottom] = axis.bar(bar);
         let height =
             (bottom - top).max(if bar.label.text.is_empty() { MIN_BAR_HEIGHT } else { 7.0 });
@@ -112,7 +112,7 @@ impl Scene {
     }
 
     /// Returns the x at which an arrow touches one side of a lifeline or of its bars.
-    fn edge(&self, sequence: &Sequence, lifeline: usize, y: f64, is_right: bool) -> f64 {
+    fn edge(&self, sequence: &RequestView, lifeline: usize, y: f64, is_right: bool) -> f64 {
         self.outline(sequence, lifeline, [y - 4.0, y + 4.0], is_right)
             + if is_right { 1.5 } else { -1.5 }
     }
@@ -120,7 +120,7 @@ impl Scene {
     /// Returns the outermost x of the bars on one side of a lifeline between two y.
     fn outline(
         &self,
-        sequence: &Sequence,
+        sequence: &RequestView,
         lifeline: usize,
         [top, bottom]: [f64; 2],
         is_right: bool,
@@ -136,8 +136,8 @@ impl Scene {
 
     fn frame(
         &self,
-        sequence: &Sequence,
-        repeated: &raftlens_tracer::internal::show::sequence::Loop,
+        sequence: &RequestView,
+        repeated: &raftlens_tracer::internal::show::request_view::Loop,
     ) -> Option<[Rect; 2]> {
         let message = sequence.messages.get(repeated.first)?;
         let (first, last) = (self.arrows.get(repeated.first)?.0, self.arrows.get(repeated.last)?.0);
@@ -152,7 +152,7 @@ impl Scene {
         Some([frame, Rect { x: left + BAR_WIDTH, y: middle - 9.0, width, height }])
     }
 
-    fn place_labels(&mut self, sequence: &Sequence, top: f64) {
+    fn place_labels(&mut self, sequence: &RequestView, top: f64) {
         let (x, height) = (AXIS_X + 6.0, self.bottom + 14.0 - top);
         let mut obstacles = Obstacles {
             canvas: Rect { x, y: top, width: WIDTH - x - 12.0, height },
@@ -185,7 +185,7 @@ impl Scene {
     }
 
     /// Returns the positions for the label of a message: along its arrow, above or below.
-    fn arrow_labels(&self, sequence: &Sequence, at: usize) -> Vec<(f64, Placed)> {
+    fn arrow_labels(&self, sequence: &RequestView, at: usize) -> Vec<(f64, Placed)> {
         let (message, ends @ [from, to]) = (&sequence.messages[at], &self.arrows[at].0);
         let length = (to.x - from.x).abs();
         if message.kind == MessageKind::RoundTrip {
@@ -219,7 +219,7 @@ impl Scene {
     }
 
     /// Returns the positions for the label of an activation: along its bar, on either side.
-    fn bar_labels(&self, sequence: &Sequence, at: usize) -> Vec<(f64, Placed)> {
+    fn bar_labels(&self, sequence: &RequestView, at: usize) -> Vec<(f64, Placed)> {
         let (bar, rect) = (&sequence.activations[at], &self.bars[at].0);
         let mut candidates = Vec::new();
         if bar.label.text.is_empty() {
@@ -267,7 +267,7 @@ impl Scene {
 }
 
 /// Whether the work of other traces on a lifeline overlaps its own bars, and so goes beside them.
-fn has_two_lanes(sequence: &Sequence, axis: &TimeAxis<'_>, lifeline: usize) -> bool {
+fn has_two_lanes(sequence: &RequestView, axis: &TimeAxis<'_>, lifeline: usize) -> bool {
     let extents = |kinds: &'static [ActivationKind]| {
         let bars = sequence.activations.iter();
         bars.filter(move |bar| bar.lifeline == lifeline && kinds.contains(&bar.kind))
@@ -282,7 +282,7 @@ fn has_two_lanes(sequence: &Sequence, axis: &TimeAxis<'_>, lifeline: usize) -> b
 
 /// Chooses the marks of the time axis: the ends of the request, of the cause, and of the other long
 /// intervals, as far as they were recorded and have room.
-fn marks(sequence: &Sequence, axis: &TimeAxis<'_>) -> Vec<(u64, f64)> {
+fn marks(sequence: &RequestView, axis: &TimeAxis<'_>) -> Vec<(u64, f64)> {
     let bars = sequence
         .activations
         .iter()
@@ -314,6 +314,8 @@ fn marks(sequence: &Sequence, axis: &TimeAxis<'_>) -> Vec<(u64, f64)> {
 }
 
 /// Returns the text in the frame of a loop.
-pub(super) fn loop_caption(repeated: &raftlens_tracer::internal::show::sequence::Loop) -> String {
+pub(super) fn loop_caption(
+    repeated: &raftlens_tracer::internal::show::request_view::Loop,
+) -> String {
     format!("loop: {}", repeated.text)
 }

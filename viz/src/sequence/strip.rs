@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use raftlens_graph::internal::{Point, Rect};
 use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::show::sequence::{Emphasis, Label, MessageKind, Sequence};
+use raftlens_tracer::internal::show::request_view::{Emphasis, Label, MessageKind, RequestView};
 
 use super::svg::paint_of;
 use crate::canvas::{Anchor, FAINT, FINDING, Font, GRID, GROUND, INK, Paint, QUIET, Svg, WAIT};
@@ -35,7 +35,7 @@ struct StripRow {
 }
 
 /// Returns the SVG. `typical_ns` is the median latency of such requests, if that is known.
-pub(crate) fn strip(sequence: &Sequence, typical_ns: Option<u64>, width: f64) -> String {
+pub(crate) fn strip(sequence: &RequestView, typical_ns: Option<u64>, width: f64) -> String {
     let mut rows = rows(sequence, typical_ns);
     let omitted = rows.split_off(rows.len().min(MAX_ROWS)).len();
     let bottom = rows.len() as f64 * ROW_HEIGHT + 4.0;
@@ -83,7 +83,7 @@ pub(crate) fn strip(sequence: &Sequence, typical_ns: Option<u64>, width: f64) ->
 }
 
 /// Returns the rows of a typical request, this one, its cause, and its other long bars.
-fn rows(sequence: &Sequence, typical_ns: Option<u64>) -> Vec<StripRow> {
+fn rows(sequence: &RequestView, typical_ns: Option<u64>) -> Vec<StripRow> {
     let start_ns = sequence.time_ns.start;
     let mut rows = Vec::new();
     for (name, ns) in
@@ -115,7 +115,7 @@ fn rows(sequence: &Sequence, typical_ns: Option<u64>) -> Vec<StripRow> {
 }
 
 /// Returns the activations and messages that matter, each with the name of its row.
-fn bars(sequence: &Sequence) -> Vec<(String, Bar)> {
+fn bars(sequence: &RequestView) -> Vec<(String, Bar)> {
     let name = |at: usize| sequence.lifelines.get(at).map_or("", |lifeline| &lifeline.name);
     let text = |label: &Label| {
         [&label.text]

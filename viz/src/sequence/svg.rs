@@ -2,8 +2,8 @@
 
 use raftlens_graph::internal::{Line, Point, Rect};
 use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::show::sequence::{
-    Activation, ActivationKind, Emphasis, Label, Message, MessageKind, Sequence,
+use raftlens_tracer::internal::show::request_view::{
+    Activation, ActivationKind, Emphasis, Label, Message, MessageKind, RequestView,
 };
 
 use super::axes::{AXIS_X, columns};
@@ -21,7 +21,7 @@ const LIFELINE_HEIGHT: f64 = 440.0;
 const NAME_SIZE: f64 = 12.5;
 
 /// Returns `sequence` as an SVG document, 880 pixels wide.
-pub fn svg(sequence: &Sequence) -> String {
+pub fn svg(sequence: &RequestView) -> String {
     let text_width = WIDTH - 2.0 * MARGIN;
     let heading = TextBlock::heading(&sequence.title, &sequence.subtitle, text_width);
     let (headers, legend) = (headers(sequence), legend(sequence));
@@ -53,7 +53,7 @@ pub fn svg(sequence: &Sequence) -> String {
 }
 
 /// Whether the lifeline with this index is at fault, or has a bar of the cause.
-fn is_place_of_cause(sequence: &Sequence, at: usize) -> bool {
+fn is_place_of_cause(sequence: &RequestView, at: usize) -> bool {
     let mut bars = sequence.activations.iter();
     sequence.lifelines[at].is_at_fault
         || bars.any(|bar| (bar.lifeline, bar.emphasis) == (at, Emphasis::Finding))
@@ -61,7 +61,7 @@ fn is_place_of_cause(sequence: &Sequence, at: usize) -> bool {
 
 /// Returns the width for the header of a lifeline, in pixels. Two neighbours share the space between
 /// them equally, unless one needs less.
-fn header_width(sequence: &Sequence, columns: &[f64], at: usize) -> f64 {
+fn header_width(sequence: &RequestView, columns: &[f64], at: usize) -> f64 {
     /// The least distance between two headers, in pixels.
     const GAP: f64 = 8.0;
 
@@ -78,7 +78,7 @@ fn header_width(sequence: &Sequence, columns: &[f64], at: usize) -> f64 {
 }
 
 /// Returns the name and the role of each lifeline, within the room between its neighbours.
-fn headers(sequence: &Sequence) -> Vec<TextBlock> {
+fn headers(sequence: &RequestView) -> Vec<TextBlock> {
     let columns = columns(sequence);
     let room = |at: usize| header_width(sequence, &columns, at);
     let names: Vec<&str> = sequence.lifelines.iter().map(|lifeline| &*lifeline.name).collect();
@@ -95,7 +95,7 @@ fn headers(sequence: &Sequence) -> Vec<TextBlock> {
 
 impl Svg {
     /// Draws the marks, with a break between two whose scale is much coarser than the finest.
-    fn time_axis(&mut self, sequence: &Sequence, scene: &Scene) {
+    fn time_axis(&mut self, sequence: &RequestView, scene: &Scene) {
         self.0.open("g", &[("class", "axis")]);
         let font = Font::new(DETAIL_SIZE, QUIET);
         for (ns, y) in scene.marks.iter().copied() {
@@ -127,7 +127,7 @@ impl Svg {
     /// Draws the lifelines from `top`, and their headers from `headers_y`.
     fn lifelines(
         &mut self,
-        sequence: &Sequence,
+        sequence: &RequestView,
         scene: &Scene,
         headers: &[TextBlock],
         (headers_y, top): (f64, f64),
@@ -142,7 +142,7 @@ impl Svg {
         }
     }
 
-    fn loops(&mut self, sequence: &Sequence, scene: &Scene) {
+    fn loops(&mut self, sequence: &RequestView, scene: &Scene) {
         for (repeated, frame) in sequence.loops.iter().zip(&scene.frames) {
             let Some([frame, text]) = frame else { continue };
             let caption = loop_caption(repeated);
@@ -161,7 +161,7 @@ impl Svg {
     }
 
     /// Draws the bars and arrows, the more important on top.
-    fn shapes(&mut self, sequence: &Sequence, scene: &Scene) {
+    fn shapes(&mut self, sequence: &RequestView, scene: &Scene) {
         // Labels interrupt the lifelines and the grid, but no bar or arrow.
         let labels = scene
             .bars
@@ -301,8 +301,8 @@ impl Svg {
 }
 
 /// Returns the keys that the diagram uses.
-fn legend(sequence: &Sequence) -> Legend<Option<Paint>> {
-    let Sequence { activations: bars, messages, .. } = sequence;
+fn legend(sequence: &RequestView) -> Legend<Option<Paint>> {
+    let RequestView { activations: bars, messages, .. } = sequence;
     let has_context = bars.iter().any(|bar| bar.emphasis == Emphasis::Context)
         || messages.iter().any(|message| message.emphasis == Emphasis::Context);
     let has_inferred = bars.iter().any(|bar| bar.is_inferred)

@@ -27,7 +27,7 @@ use crate::results::finding::Finding;
 use crate::results::logs::{Diagnosis, LogReport};
 use crate::results::wait_labels::wait_label;
 use crate::show::document::Document;
-use crate::show::sequence::Sequence;
+use crate::show::request_view::RequestView;
 use crate::show::text::Text;
 
 /// The findings in logs and metrics, strongest first, and their details in the same order.
@@ -133,12 +133,12 @@ pub trait LogExtension: Sync {
         analysis: &Analysis,
         assembly: &Assembly<'_>,
         request: &Request,
-    ) -> Option<Sequence> {
+    ) -> Option<RequestView> {
         None
     }
 
     /// Draws a finding that has no request.
-    fn draw_finding(&self, analysis: &Analysis, finding: &Finding) -> Option<Sequence> {
+    fn draw_finding(&self, analysis: &Analysis, finding: &Finding) -> Option<RequestView> {
         None
     }
 

@@ -10,7 +10,6 @@ pub mod incident;
 pub mod jaeger_export;
 pub mod request_view;
 pub mod selection;
-pub mod sequence;
 pub mod statement_rows;
 pub mod text;
 pub mod viewer;

@@ -9,7 +9,7 @@ use raftlens_model::internal::view::{Key, SpanView};
 
 use crate::prepare::roles::Role;
 use crate::stats::median;
-use crate::stats::periods::{length, overlap};
+use crate::stats::periods::length;
 
 /// Maximum number of intervals of one kind and store that are compared with a read.
 const MAX_COMPARED: usize = 2_000;
@@ -77,13 +77,5 @@ impl NodeWork {
         let all = self.spans.get(&key).map_or(&[][..], |intervals| &intervals.all);
         let later = all[all.partition_point(|interval| interval.end <= time_ns.start)..].iter();
         later.take(MAX_COMPARED).filter(|interval| interval.start < time_ns.end).cloned().collect()
-    }
-
-    /// Returns when a message that was ready at the start of `time_ns`, and arrived at its end, left
-    /// `store`: after an fsync that covers most of that time, or else at once.
-    pub(crate) fn persisted_by(&self, store: i64, time_ns: Range<u64>) -> u64 {
-        let fsyncs = self.during((Role::Persist, store, None), &time_ns).into_iter();
-        let mut blocking = fsyncs.filter(|fsync| overlap(fsync, &time_ns) > length(&time_ns) / 2);
-        blocking.find(|fsync| fsync.end <= time_ns.end).map_or(time_ns.start, |fsync| fsync.end)
     }
 }

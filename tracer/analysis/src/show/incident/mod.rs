@@ -16,8 +16,8 @@ mod zoom;
 
 use raftlens_model::TraceSet;
 
-use super::sequence::Emphasis;
-use super::sequence::wording::capitalized;
+use super::request_view::Emphasis;
+use super::request_view::wording::capitalized;
 use crate::analysis::{Analysis, Finding};
 use crate::results::figures::{count, duration};
 use crate::results::measured::{Plot, Recency};

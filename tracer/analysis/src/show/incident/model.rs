@@ -9,7 +9,7 @@ use raftlens_model::sketch::Sketch;
 use crate::analysis::Place;
 use crate::results::dates::DateStyle;
 use crate::results::measured::SignalPlot;
-use crate::show::sequence::Emphasis;
+use crate::show::request_view::Emphasis;
 use crate::stats::outcomes::RequestsByOutcome;
 use crate::stats::peaks::Peaks;
 

@@ -17,7 +17,7 @@ use crate::prepare::names::operation_of;
 use crate::results::evidence::resource_text;
 use crate::results::figures::count;
 use crate::results::finding::{ComponentPart, Pattern, ReasonKind};
-use crate::show::sequence::{Emphasis, locate};
+use crate::show::request_view::{Emphasis, locate};
 use crate::stats::outcomes::RequestsByOutcome;
 use crate::stats::peaks::Peaks;
 use crate::stats::periods::{Period, hull, length};

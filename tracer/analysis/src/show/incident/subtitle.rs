@@ -5,7 +5,7 @@ use crate::analysis::Analysis;
 use crate::results::figures::{count, date};
 use crate::results::finding::Finding;
 use crate::results::report::Scope;
-use crate::show::sequence::Emphasis;
+use crate::show::request_view::Emphasis;
 
 /// Maximum number of errors that are named for one series: as many as fit a line.
 const MAX_NAMED_ERRORS: usize = 4;

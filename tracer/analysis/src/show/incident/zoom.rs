@@ -2,7 +2,7 @@
 
 use super::model::{Incident, Overview, OverviewPlot};
 use crate::analysis::Finding;
-use crate::show::sequence::Emphasis;
+use crate::show::request_view::Emphasis;
 use crate::stats::periods::{Period, hull, intersection, length, widened};
 
 /// The context on either side is 1/N of the incident, which then fills two thirds of the plot.

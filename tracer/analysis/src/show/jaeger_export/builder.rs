@@ -9,9 +9,11 @@ use raftlens_model::{
     ArcStr, Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
 
+use super::bar_facts::{BarFacts, BarKind};
 use super::names::STALL_NS;
 use super::{Audience, resolution};
 use crate::show::viewer::enclosed::{Embedding, SCOPE, parts};
+use crate::stats::periods::Period;
 
 /// One microsecond in nanoseconds: the resolution of viewers.
 pub(super) const US: u64 = 1_000;
@@ -41,11 +43,14 @@ pub(super) struct Services<'a> {
     audience: Audience,
     places: HashMap<Service, u32, RandomState>,
     pub(super) traces: TraceSet,
+    /// The facts of the bars, if they are drawn for lifelines.
+    pub(super) facts: HashMap<SpanId, BarFacts, RandomState>,
 }
 
 impl<'a> Services<'a> {
     pub(super) fn new(recorded: &'a [Resource], audience: Audience) -> Self {
-        Services { recorded, audience, places: HashMap::default(), traces: TraceSet::default() }
+        let (places, facts) = (HashMap::default(), HashMap::default());
+        Services { recorded, audience, places, traces: TraceSet::default(), facts }
     }
 
     fn place_of(&mut self, service: &Service) -> u32 {
@@ -114,13 +119,19 @@ pub(super) struct BuilderBar {
     pub(super) to_ns: u64,
     pub(super) attributes: Vec<Attribute>,
     pub(super) links: Vec<Link>,
+    pub(super) facts: Option<BarFacts>,
 }
 
 impl BuilderBar {
     pub(super) fn new(name: impl Into<ArcStr>, store: Option<i64>, time_ns: (u64, u64)) -> Self {
         let (from_ns, to_ns) = time_ns;
         let (attributes, links) = (Vec::new(), Vec::new());
-        BuilderBar { name: name.into(), store, from_ns, to_ns, attributes, links }
+        BuilderBar { name: name.into(), store, from_ns, to_ns, attributes, links, facts: None }
+    }
+
+    /// Says what the bar stands for, and its exact times.
+    pub(super) fn of_kind(self, kind: BarKind, time_ns: Period) -> Self {
+        BuilderBar { facts: Some(BarFacts { kind, store: self.store, time_ns }), ..self }
     }
 }
 
@@ -185,6 +196,13 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
         bar: BuilderBar,
         is_before: bool,
     ) -> Option<SpanId> {
+        // A lifeline has no resolution.
+        if self.is_for_lifelines() {
+            return Some(
+                self.push(parent, BuilderBar { to_ns: bar.to_ns.max(bar.from_ns), ..bar }),
+            );
+        }
+
         let gap_ns = if is_before { US } else { 0 };
         let to_ns = bar.to_ns.saturating_sub(gap_ns);
         if floor_to_us(to_ns) <= floor_to_us(bar.from_ns) {
@@ -203,6 +221,10 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
     /// Whether a trace viewer shows the request. That compares two requests by the names of their bars.
     pub(super) fn is_for_viewer(&self) -> bool {
         self.services.audience == Audience::Viewer
+    }
+
+    pub(super) fn is_for_lifelines(&self) -> bool {
+        self.services.audience == Audience::Lifelines
     }
 
     /// Returns the shortest queueing that is drawn within a wait, in nanoseconds. For a viewer, it is the
@@ -247,6 +269,10 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
     /// Removes minor details without children, the shortest first, until the request fits a screen. One
     /// with two screens of steps, such as a retried read, stays whole.
     pub(super) fn drop_shortest_details(&mut self) {
+        if self.is_for_lifelines() {
+            return;
+        }
+
         let spans = &mut self.services.traces.spans;
         let major_ns = spans[self.first].duration_ns() / MAJOR_DETAIL_DIVISOR;
         while spans.len() - self.first > MAX_ROWS && self.kept.len() < 2 * MAX_ROWS {
@@ -266,6 +292,10 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
     fn push(&mut self, parent: SpanId, bar: BuilderBar) -> SpanId {
         self.bars += 1;
         let span_id = id(self.root, self.bars);
+        if self.is_for_lifelines() {
+            self.services.facts.extend(bar.facts.map(|facts| (span_id, facts)));
+        }
+
         let service = Service { store: bar.store, recorded: self.recorded, is_kept: false };
         let resource = self.services.place_of(&service);
         self.services.traces.spans.push(Span {

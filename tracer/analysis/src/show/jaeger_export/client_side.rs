@@ -3,6 +3,7 @@
 use raftlens_model::SpanId;
 use raftlens_model::internal::duration::write_duration;
 
+use super::bar_facts::BarKind;
 use super::builder::{BuilderBar, TraceBuilder, text};
 use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::client_side::{BACKOFF, READ_POOL, SAFE_TS};
@@ -18,7 +19,7 @@ pub(super) fn checks(read: &Attribution) -> Vec<(u64, BuilderBar)> {
             bar.attributes.push(text("safe_ts.waits_for", check.says.clone()));
             bar.attributes.push(text("safe_ts.has_waited", write_duration(check.ns)));
         }
-        checks.push((at_ns, bar));
+        checks.push((at_ns, bar.of_kind(BarKind::Stage, at_ns..at_ns)));
     }
 
     // Only a refusal names the work of the threads without having waited for them.
@@ -28,7 +29,7 @@ pub(super) fn checks(read: &Attribution) -> Vec<(u64, BuilderBar)> {
         let at_ns = refusal.from_ns.clamp(read.start_ns, read.end_ns());
         let mut bar = BuilderBar::new("read pool full", facts.store, (at_ns, at_ns));
         bar.attributes.push(text("pool.busy_with", refusal.says.clone()));
-        checks.push((at_ns, bar));
+        checks.push((at_ns, bar.of_kind(BarKind::Stage, at_ns..at_ns)));
     }
     checks
 }

@@ -24,6 +24,7 @@
 //! them, `resolution.rs` fits them to whole microseconds, and `background.rs` hides background work.
 
 mod background;
+mod bar_facts;
 mod builder;
 mod client_side;
 mod names;
@@ -47,13 +48,15 @@ use raftlens_model::{Span, SpanId, Status, TraceId, TraceSet};
 
 use crate::analysis::options::{Options, Retain};
 use crate::analysis::{Analysis, Finding, Request};
-use crate::attribution::raft::attribution::{is_read, is_store_span, is_write};
+use crate::attribution::raft::attribution::{Attribution, is_read, is_store_span, is_write};
 use crate::attribution::timeline::Timelines;
 use crate::show::viewer::enclosed::{Embedding, SCOPE};
 use builder::{Services, TraceBuilder};
 use owners::Owners;
 
+pub(crate) use bar_facts::{AckOrder, BarFacts, BarKind};
 pub use names::{cause_label, wait_label};
+pub(crate) use round::queued_from;
 
 /// The attribute of a slow request that has the row of its cause in the table of `raftlens slow`.
 const ROW: &str = "cause.in_all";
@@ -161,6 +164,28 @@ enum Audience {
     Viewer,
     /// An output of raftlens, which states those itself.
     Report,
+    /// The sequence diagram, which takes every bar with its facts.
+    Lifelines,
+}
+
+/// The stages and waits of one read or write.
+pub(crate) struct WaitSpans {
+    /// Its bars. The root span comes first.
+    pub(crate) traces: TraceSet,
+    pub(crate) facts: HashMap<SpanId, BarFacts, RandomState>,
+}
+
+impl WaitSpans {
+    /// Draws a request whose waits are `read`, and whose recorded spans are in `assembly`.
+    pub(crate) fn new(assembly: &Assembly<'_>, request: &Request, read: &Attribution) -> WaitSpans {
+        let recorded = assembly.traces();
+        let root = read::root(&recorded.spans[read.root], request, None, read, Vec::new());
+
+        let mut services = Services::new(&recorded.resources, Audience::Lifelines);
+        let mut builder = TraceBuilder::begin(&mut services, root, read.facts.store);
+        read::draw(&mut builder, read, &stages::find(assembly, read.root), request);
+        WaitSpans { traces: services.traces, facts: services.facts }
+    }
 }
 
 /// Draws the requests of `recorded`. `corrected` has the same spans on corrected clocks.

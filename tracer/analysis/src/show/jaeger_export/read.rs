@@ -6,6 +6,7 @@ use raftlens_model::{
     ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value, WaitState,
 };
 
+use super::bar_facts::BarKind;
 use super::builder::{BuilderBar, TraceBuilder, US, text};
 use super::stages::{self, JaegerExportReadStage, Row};
 use super::{client_side, names, round, verdict};
@@ -217,7 +218,12 @@ fn draw_interval(
         stay,
         explanation(request).map(|it| it.cause.nearest()),
     );
-    let mut bar = BuilderBar::new(name, store(read, share, stay), within);
+    let kind = match stay {
+        Some(stay) if stay.with_sender => BarKind::AtSender,
+        _ => BarKind::Interval(share.state),
+    };
+    let mut bar = BuilderBar::new(name, store(read, share, stay), within)
+        .of_kind(kind, share.from_ns..share.to_ns);
     bar.attributes.push(text("wait.state", share.state.as_str()));
     explain(&mut bar, read, share);
 
@@ -280,7 +286,8 @@ fn draw_details(
         WaitState::ApplyLag | WaitState::HeadOfLine | WaitState::Answer => {
             if let Some(ns) = read.facts.apply_disk_ns {
                 let store = read.facts.store;
-                parts(builder, under, store, &[("Raft log fsync", ns)], within);
+                let fsync = Part { name: "Raft log fsync", activity: ThreadActivity::Disk, ns };
+                draw_parts(builder, under, (store, None), &[fsync], within);
             }
         }
         _ => {}
@@ -446,28 +453,48 @@ pub(super) fn draw_mailbox_wait(
     let Some(stay) = stay else { return };
     let (Some(disk), Some(poller)) = (stay.disk_ns, stay.poller_ns) else { return };
     let nobody = stay.wait_ns.saturating_sub(disk).saturating_sub(poller);
-    let mut known = vec![("Raft thread: fsync", disk), ("Raft thread: busy with regions", poller)];
+    let mut known = vec![
+        Part { name: "Raft thread: fsync", activity: ThreadActivity::Disk, ns: disk },
+        Part {
+            name: "Raft thread: busy with regions",
+            activity: ThreadActivity::Poller,
+            ns: poller,
+        },
+    ];
     // A sender delays a message for many reasons, but a mailbox waits only for the thread.
     if stay.largest().0 == ThreadActivity::Nobody && !stay.with_sender {
-        known.push(("Raft thread: off-CPU", nobody));
+        known.push(Part {
+            name: "Raft thread: off-CPU",
+            activity: ThreadActivity::Nobody,
+            ns: nobody,
+        });
     }
-    parts(builder, under, stay.store, &known, within);
+    draw_parts(builder, under, (stay.store, stay.region), &known, within);
 }
 
-/// Draws, sequentially, the parts of a wait that have a known duration but no start time.
-fn parts(
+/// A part of a wait that has a known duration but no start time.
+struct Part {
+    name: &'static str,
+    activity: ThreadActivity,
+    ns: u64,
+}
+
+/// Draws the parts of a wait sequentially. `region` is the one that kept the Raft thread busy.
+fn draw_parts(
     builder: &mut TraceBuilder<'_, '_>,
     under: SpanId,
-    store: Option<i64>,
-    known: &[(&str, u64)],
+    (store, region): (Option<i64>, Option<i64>),
+    known: &[Part],
     (from, to): (u64, u64),
 ) {
-    let matter: Vec<_> =
-        known.iter().filter(|(_, ns)| *ns >= builder.min_thread_work_ns()).collect();
+    let matter =
+        Vec::from_iter(known.iter().filter(|part| part.ns >= builder.min_thread_work_ns()));
     let mut now = from;
-    for (at, (name, ns)) in matter.iter().enumerate() {
-        let end = now.saturating_add(*ns).min(to);
-        let mut bar = BuilderBar::new(*name, store, (now, end));
+    for (at, part) in matter.iter().enumerate() {
+        let end = now.saturating_add(part.ns).min(to);
+        let kind = BarKind::Thread { activity: part.activity, region };
+        let mut bar =
+            BuilderBar::new(part.name, store, (now, end)).of_kind(kind, now..end.max(now));
         if matter.len() > 1 || end < to {
             bar.attributes.push(text(SEQUENTIAL_LAYOUT.0, SEQUENTIAL_LAYOUT.1));
         }

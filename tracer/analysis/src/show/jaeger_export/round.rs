@@ -3,13 +3,14 @@
 use raftlens_model::SpanId;
 use raftlens_model::internal::duration::write_duration;
 
+use super::bar_facts::{AckOrder, BarKind};
 use super::builder::{BuilderBar, TraceBuilder, US, text};
 use super::read::draw_mailbox_wait;
 use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::facts::{Ack, MailboxWait};
 use crate::attribution::raft::quorum::Quorum;
 use crate::attribution::timeline::store::Activity;
-use crate::show::sequence::blockers::queued_from;
+use crate::stats::periods::{Period, length, overlap};
 
 /// Draws the round trip that ended a quorum wait, and a marker for each other voter. `blocker` is the work
 /// that kept a store from reading its messages.
@@ -39,6 +40,8 @@ pub(super) fn draw(
     let ending_ack = acks.iter().find(|ack| Some(ack.store) == ending);
     let until = ending_ack.map_or(to, |ack| ack.at_ns.min(to));
 
+    let message = if read.facts.is_write() { "append" } else { "heartbeat" };
+
     // A viewer counts the duration of a bar as time that the read spent on its store, so these have none.
     // That of a later ack stands just before the end of the bar that has the critical path.
     let marker = |at_ns: u64| {
@@ -48,17 +51,26 @@ pub(super) fn draw(
     for ack in acks.iter().filter(|ack| Some(ack.store) != ending) {
         let is_late = quorum.is_some_and(|quorum| quorum.missing().any(|voter| voter == ack.store))
             || ack.at_ns > to.saturating_add(2 * US);
-        let name = match quorum {
-            Some(quorum) if quorum.is_learner(ack.store) => "ack of a learner",
+        let (name, order) = match quorum {
+            Some(quorum) if quorum.is_learner(ack.store) => ("ack of a learner", AckOrder::Other),
             // Nothing says if its store votes, and no ack ended the wait.
-            None if ending.is_none() => "ack",
-            _ if is_late => "later ack",
-            _ => "earlier ack",
+            None if ending.is_none() => ("ack", AckOrder::Undecided),
+            Some(_) if is_late => ("later ack", AckOrder::AfterQuorum),
+            None if is_late => ("later ack", AckOrder::Other),
+            _ => ("earlier ack", AckOrder::Other),
         };
-        let mut bar = BuilderBar::new(name, Some(ack.store), marker(ack.at_ns));
+        let mut bar = BuilderBar::new(name, Some(ack.store), marker(ack.at_ns))
+            .of_kind(BarKind::Ack(order), from..ack.at_ns);
         let after = write_duration(ack.at_ns - from);
         bar.attributes.push(text("came", format!("{after} after the start of the wait")));
-        draw_kept(builder, under, bar);
+        let drawn = draw_kept(builder, under, bar);
+
+        // A lifeline has room for what held up this voter, which may have the same fault as the other.
+        if let Some(under) = drawn.filter(|_| builder.is_for_lifelines()) {
+            let on_voter = Ack { kept_by_leader: None, at_leader: None, ..**ack };
+            let trip = RoundTrip { builder, under, now: from, until: ack.at_ns };
+            draw_round_trip(trip, (message, &on_voter), leader, None);
+        }
     }
     for voter in quorum.into_iter().flat_map(Quorum::missing) {
         if Some(voter) != leader && acks.iter().all(|ack| ack.store != voter) {
@@ -71,17 +83,22 @@ pub(super) fn draw(
     }
 
     let Some(store) = ending else { return };
-    let name = if quorum.is_some() { "ack completed the quorum" } else { "last ack of the wait" };
-    let voter = draw_kept(builder, under, BuilderBar::new(name, Some(store), (from, until)));
+    let (name, order) = match quorum {
+        Some(_) => ("ack completed the quorum", AckOrder::Completing),
+        None => ("last ack of the wait", AckOrder::Last),
+    };
+    let bar = BuilderBar::new(name, Some(store), (from, until))
+        .of_kind(BarKind::Ack(order), from..ending_ack.map_or(to, |ack| ack.at_ns));
+    let voter = draw_kept(builder, under, bar);
     let Some((voter, ack)) = voter.zip(ending_ack) else { return };
 
     // A round that the read joined began earlier. The recorded heartbeat may be a later repetition,
-    // which shows neither when the first one left nor when it arrived.
-    let has_joined = read.facts.carrier.is_some() || read.facts.joined_renewal;
+    // which shows neither when the first one left nor when it arrived. A lifeline marks that as inferred.
+    let has_joined =
+        (read.facts.carrier.is_some() || read.facts.joined_renewal) && !builder.is_for_lifelines();
     let is_unknown = has_joined && (ack.at_ns > to.saturating_add(US) || ack.asked_ns > Some(from));
     let ack = &Ack { asked_ns: if is_unknown { None } else { ack.asked_ns }, ..**ack };
 
-    let message = if read.facts.is_write() { "append" } else { "heartbeat" };
     let trip = RoundTrip { builder, under: voter, now: from, until };
     draw_round_trip(trip, (message, ack), leader, blocker);
 }
@@ -94,7 +111,8 @@ pub(super) fn draw_silent_voters(
     within: (u64, u64),
 ) {
     for voter in voters {
-        draw_kept(builder, under, BuilderBar::new("no ack", Some(*voter), within));
+        let bar = BuilderBar::new("no ack", Some(*voter), within);
+        draw_kept(builder, under, bar.of_kind(BarKind::NoAck, within.0..within.1));
     }
 }
 
@@ -185,11 +203,23 @@ impl RoundTrip<'_, '_, '_> {
         let until = self.until.max(self.now);
         let to_ns = to.clamp(self.now, until);
         let is_last = to_ns == until;
-        let bar = BuilderBar { from_ns: self.now, to_ns, ..bar };
+        let mut bar = BuilderBar { from_ns: self.now, to_ns, ..bar };
+        if let Some(held) = held {
+            let kind = if held.with_sender { BarKind::AtSender } else { BarKind::InMailbox };
+            bar = bar.of_kind(kind, self.now..to.max(self.now));
+        }
+
         if let Some(drawn) = self.builder.draw(self.under, bar, !is_last) {
-            let end = if is_last { to_ns } else { to_ns - US };
+            let end = if is_last { to_ns } else { to_ns.saturating_sub(US) };
             draw_mailbox_wait(self.builder, drawn, held.as_ref(), (self.now, end));
         }
         self.now = to_ns;
     }
+}
+
+/// Returns the time from which a message was queued, if its receiver was blocked for most of its
+/// transit time. It then waits in a socket, where no span sees it.
+pub(crate) fn queued_from(transit_ns: &Period, blocked_ns: &Period) -> Option<u64> {
+    (overlap(blocked_ns, transit_ns) > length(transit_ns) / 2)
+        .then(|| blocked_ns.start.max(transit_ns.start))
 }

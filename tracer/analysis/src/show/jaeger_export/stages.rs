@@ -6,6 +6,7 @@ use raftlens_model::internal::read_stages::StageRole::{self, *};
 use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_model::{Span, SpanId, WaitState};
 
+use super::bar_facts::BarKind;
 use super::builder::{BuilderBar, TraceBuilder, US, text};
 use super::names;
 use super::resolution::RECORDED_DURATION;
@@ -169,7 +170,7 @@ pub(super) fn draw(
     if span.duration_ns().abs_diff(to - from) > 2 * US {
         bar.attributes.push(text(RECORDED_DURATION, write_duration(span.duration_ns())));
     }
-    builder.draw_stage(parent, bar)
+    builder.draw_stage(parent, bar.of_kind(BarKind::Stage, span.time_ns()))
 }
 
 /// Draws stages that are no rows under the bar `parent`, which lasts from `from` to `to`.

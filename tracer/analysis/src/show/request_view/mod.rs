@@ -1,11 +1,24 @@
-//! The view of one request: its span tree on a time axis, with its critical path and its largest steps.
+//! The view of one request: its span tree on a time axis, and the lifelines on which its rows ran.
 //!
-//! The tree of `raftlens explain` and the waterfall both render it. The spans of a Raft read or write are
-//! its waits, as the Jaeger export has them.
+//! The tree of `raftlens explain`, the waterfall and the sequence diagram render it. The spans of a Raft
+//! read or write are its waits, as the Jaeger export has them. A view shows a verdict or a finding, and
+//! decides none itself.
+//!
+//! | part | built by |
+//! |---|---|
+//! | the rows | `nodes.rs` merges the spans, `select.rs` chooses among them, and `rows.rs` collapses the rest |
+//! | the largest steps | `waterfall.rs` |
+//! | the lifelines of stores | `store/`; for a logged request, the extension for logs |
+//! | the lifelines of services | `service/` |
 
+mod elements;
 mod nodes;
 mod rows;
 mod select;
+mod service;
+mod store;
+mod waterfall;
+pub mod wording;
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -13,35 +26,56 @@ use std::ops::Range;
 use foldhash::fast::RandomState;
 use raftlens_model::TraceId;
 use raftlens_model::internal::assemble::Assembly;
-use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::view::SpanView as _;
 
-use super::jaeger_export::JaegerExport;
-use super::sequence::wording;
-use crate::analysis::spans::{MainRequest, RequestReasons, TimeRow, TimeTable};
-use crate::analysis::{Analysis, Request};
+use crate::analysis::Analysis;
+use crate::analysis::spans::{MainRequest, TimeRow};
 use crate::attribution::critical_path::{CriticalPath, Step, StepKind};
-use crate::attribution::raft::facts::Facts;
-use crate::prepare::names::{label_of, service_of};
+use crate::attribution::path_breakdown::repair::assemble;
+use crate::extensions;
 use rows::span_tree;
 
-/// The number of rows that are listed and marked. More colours would not be told apart.
-const MARKED_ROWS: usize = 3;
-/// The number of lanes that fit a screen below the title and the rows.
-const MAX_LANES: usize = 23;
+pub use crate::attribution::timeline::node_work::NodeWork;
+pub use elements::{
+    Activation, ActivationKind, Emphasis, Label, Lifeline, Loop, Message, MessageKind,
+};
+pub(crate) use service::locate;
 
-/// One request, as every output with a time axis for its spans shows it.
-#[derive(Clone, Debug)]
+/// Maximum number of lifelines; more leave no room for labels on a screen.
+pub const MAX_LIFELINES: usize = 7;
+/// A wait gets a label if it is at least 1/N of its request.
+pub const LABEL_DIVISOR: u64 = 12;
+/// Maximum number of rows from which lifelines are drawn. Most rows share the lifeline of their parent, so
+/// this is several times what a waterfall has.
+const MAX_LIFELINE_ROWS: usize = 200;
+
+/// One request, as every output shows it. All times are in nanoseconds since the Unix epoch.
+#[derive(Clone, Debug, Default)]
 pub struct RequestView {
-    /// The largest row in one sentence.
+    /// The finding or the largest step, in one sentence.
     pub title: String,
-    /// The request, its trace, and what else is known about it.
+    /// Facts that identify the request, such as its operation and trace ID.
     pub subtitle: Vec<String>,
-    /// The time axis, in nanoseconds since the Unix epoch.
+    /// The start and end of the request. Concurrent work and late acks may lie outside.
     pub time_ns: Range<u64>,
-    /// The largest rows of its critical-path breakdown.
-    pub largest: Vec<TimeRow>,
+    /// Its span tree, from the top down.
+    #[doc(hidden)]
     pub rows: Vec<ViewRow>,
+    /// The largest rows of its critical-path breakdown.
+    #[doc(hidden)]
+    pub largest: Vec<TimeRow>,
+    /// The stores or services, from left to right.
+    pub lifelines: Vec<Lifeline>,
+    /// The activity of each lifeline.
+    pub activations: Vec<Activation>,
+    /// The messages between the lifelines. Of two messages sent at one time, the cause comes first.
+    pub messages: Vec<Message>,
+    /// Repeated calls.
+    pub loops: Vec<Loop>,
+    /// Notes on inferred or omitted elements.
+    pub notes: Vec<String>,
+    /// The time of the cause as the title states it, in nanoseconds. Not all of it may be drawn.
+    pub cause_ns: Option<u64>,
 }
 
 /// What a tree shows.
@@ -101,118 +135,74 @@ pub struct PathMark {
 }
 
 impl RequestView {
-    /// Returns the view of the main request of a trace.
-    pub fn new(
+    /// Returns the view of a trace, with its lifelines. Without a trace, it shows the same as
+    /// `raftlens explain`: usually the example of the first finding, or else the slowest request.
+    ///
+    /// Returns `None` unless the analysis retained that request and its spans.
+    pub fn new(analysis: &Analysis, trace: Option<TraceId>) -> Option<RequestView> {
+        let (assembly, work) = (assemble(analysis.traces()?), analysis.node_work());
+
+        if let Some(trace) = trace {
+            return RequestView::from_spans(
+                analysis,
+                &assembly,
+                analysis.joined_trace(trace),
+                &work,
+            );
+        }
+
+        let traces = analysis.summaries(&assembly);
+        let Some(chosen) = analysis.choose_trace(&traces) else {
+            let finding =
+                analysis.report().first_finding().filter(|first| first.basis.is_logged())?;
+            return extensions::logs().draw_finding(analysis, finding);
+        };
+
+        let mut view = RequestView::from_spans(analysis, &assembly, chosen.id, &work)?;
+        view.note_choice(chosen.why.describe(traces.len()));
+        Some(view)
+    }
+
+    /// Says why its trace was chosen, if there was a choice.
+    pub fn note_choice(&mut self, why: Option<String>) {
+        self.notes.splice(..0, why.map(|why| format!("This is {why}.")));
+    }
+
+    /// Returns the view of a trace with its lifelines, given its spans and those that it links to.
+    pub fn from_spans(
         analysis: &Analysis,
         assembly: &Assembly<'_>,
         trace: TraceId,
+        work: &NodeWork,
     ) -> Option<RequestView> {
         match analysis.main_request(assembly, trace)? {
-            MainRequest::Root(root) => {
-                Some(of_request(assembly, &analysis.reasons(assembly, root), None))
+            MainRequest::InStore(request) if request.is_logged() => {
+                extensions::logs().draw_request(analysis, assembly, request)
             }
-            MainRequest::InStore(request) => of_store_request(analysis, assembly, request),
+            MainRequest::InStore(request) => store::draw(analysis, assembly, request, work),
+            MainRequest::Root(root) => Some(service::draw(analysis, assembly, root)),
         }
     }
 
-    /// Returns the view of the request with a critical path, without titles or largest steps.
+    /// Returns the rows of the request with a critical path, and nothing else.
+    #[doc(hidden)]
     pub fn of_path(
         assembly: &Assembly<'_>,
         path: &CriticalPath,
         options: TreeOptions,
     ) -> RequestView {
-        with_shapes(assembly, path, span_tree(assembly, path, options), Vec::new())
+        with_shapes(assembly, path, span_tree(assembly, path, options, None), Vec::new())
     }
 
-    /// Whether the main request of a trace runs in one service, and so has no messages to draw.
-    pub fn is_in_one_service(analysis: &Analysis, assembly: &Assembly<'_>, trace: TraceId) -> bool {
-        let Some(MainRequest::Root(root)) = analysis.main_request(assembly, trace) else {
-            return false;
-        };
-
-        let traces = assembly.traces();
-        let service = service_of(traces, traces.spans[root].resource);
-        let mut spans = traces.spans.iter().filter(|span| span.trace_id == trace);
-        spans.all(|span| service_of(traces, span.resource) == service)
-    }
-}
-
-/// `error` is that of a failed Raft read or write, whose spans may have no status.
-fn of_request(
-    assembly: &Assembly<'_>,
-    reasons: &RequestReasons<'_>,
-    error: Option<String>,
-) -> RequestView {
-    let root = &assembly.traces().spans[reasons.time.path.root];
-    let outcome = if root.has_failed() || error.is_some() { "failed after" } else { "took" };
-    let request = format!(
-        "{} {outcome} {}",
-        label_of(assembly, reasons.time.path.root),
-        write_duration(reasons.time.path.duration_ns())
-    );
-
-    let mut view = fitting_view(assembly, &reasons.time);
-    view.title = reasons.own.first().map_or(request.clone(), |first| first.sentence.clone());
-
-    // The failure comes before the largest row, and is marked on the lane of the request.
-    if error.is_some() {
-        if !reasons.own.is_empty() {
-            view.title = format!("{request}: {}", view.title);
-        }
-        for bar in view.rows.iter_mut().take(1).flat_map(|lane| &mut lane.bars) {
-            bar.has_failed = true;
-        }
-    }
-    view.subtitle = vec![request, wording::trace(root.trace_id)];
-
-    let subtitle = &mut view.subtitle;
-    subtitle.extend(error.or_else(|| reasons.failure.clone()));
-    subtitle.extend(reasons.own.first().and_then(|first| first.inferred.clone()));
-    view
-}
-
-/// Draws a Raft read or write as its waits, as the text and Jaeger show it.
-fn of_store_request(
-    analysis: &Analysis,
-    assembly: &Assembly<'_>,
-    request: &Request,
-) -> Option<RequestView> {
-    // The spans of a logged request are its waits already.
-    let export =
-        JaegerExport::from_retained(&analysis.spans_around(request.trace_id), analysis).traces;
-    let export = Assembly::new(&export);
-    let waits = if request.is_logged() { assembly } else { &export };
-
-    let root = waits.find(request.trace_id, request.span_id)?;
-    let error = request.waits().and_then(|waits| describe_error(&waits.facts));
-    let mut view = of_request(waits, &analysis.reasons(waits, root), error);
-    if let Some(explanation) = request.explanation() {
-        view.subtitle.push(format!("cause: {}", explanation.headline));
-    }
-    Some(view)
-}
-
-/// If a Raft read or write failed, returns its `error.type` and its message.
-fn describe_error(facts: &Facts) -> Option<String> {
-    let (name, message) = (facts.error_name()?, facts.error.as_deref()?);
-    if name == message || message.is_empty() {
-        return Some(format!("error: {name}"));
-    }
-    Some(format!("error: {name} ({message})"))
-}
-
-/// Returns the largest view that fits a picture, with its collapsed rows.
-fn fitting_view(assembly: &Assembly<'_>, time: &TimeTable) -> RequestView {
-    let duration_ns = time.path.duration_ns();
-    let mut options = TreeOptions { duration_ns, max_rows: MAX_LANES, is_verbose: false };
-
-    loop {
-        let rows = span_tree(assembly, &time.path, options);
-        if rows.len() <= MAX_LANES || options.max_rows <= MAX_LANES / 2 {
-            let largest = time.rows.iter().take(MARKED_ROWS).cloned().collect();
-            return with_shapes(assembly, &time.path, rows, largest);
-        }
-        options.max_rows -= (rows.len() - MAX_LANES).div_ceil(2).min(options.max_rows - 1);
+    /// Returns the rows from which lifelines are drawn. The span `cause` has one.
+    fn for_lifelines(
+        assembly: &Assembly<'_>,
+        path: &CriticalPath,
+        cause: Option<usize>,
+    ) -> RequestView {
+        let duration_ns = path.duration_ns();
+        let options = TreeOptions { duration_ns, max_rows: MAX_LIFELINE_ROWS, is_verbose: true };
+        with_shapes(assembly, path, span_tree(assembly, path, options, cause), Vec::new())
     }
 }
 
@@ -247,7 +237,7 @@ fn with_shapes(
 
     let start_ns = spans.get(path.root).map_or(0, |root| root.start_ns);
     let time_ns = start_ns..start_ns.saturating_add(path.duration_ns());
-    RequestView { title: String::new(), subtitle: Vec::new(), time_ns, largest, rows }
+    RequestView { time_ns, largest, rows, ..RequestView::default() }
 }
 
 /// Returns the lane of a span or of its nearest ancestor, and remembers it for the spans on the way.

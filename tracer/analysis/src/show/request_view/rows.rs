@@ -16,15 +16,18 @@ use crate::results::figures::count;
 /// Without `is_verbose`, spans under 1/N of the request get no row.
 const NEGLIGIBLE_DIVISOR: u64 = 100;
 
-/// Returns the rows of the request that has this critical path, from the top down.
+/// Returns the rows of the request that has this critical path, from the top down. The span
+/// `required` has one.
 pub(super) fn span_tree(
     assembly: &Assembly<'_>,
     path: &CriticalPath,
     options: TreeOptions,
+    required: Option<usize>,
 ) -> Vec<ViewRow> {
     let nodes = Nodes::new(assembly, path, !options.is_verbose).all;
     let least_ns = if options.is_verbose { 0 } else { options.duration_ns / NEGLIGIBLE_DIVISOR };
-    let selection = SpanTreeSelection::new(&nodes, options, least_ns);
+    let required = required.and_then(|at| nodes.iter().position(|node| node.spans.contains(&at)));
+    let selection = SpanTreeSelection::new(&nodes, options, least_ns, required);
 
     let mut writer = Writer { assembly, nodes: &nodes, selection, least_ns, rows: Vec::new() };
     if !nodes.is_empty() {

@@ -24,11 +24,12 @@ pub(super) struct SpanTreeSelection {
 
 impl SpanTreeSelection {
     /// Selects among nodes in which parents come first. Subtrees below `least_ns` nanoseconds need a
-    /// failure for a row.
+    /// failure for a row. The node `required` is shown.
     pub(super) fn new(
         nodes: &[SpanTreeNode<'_>],
         options: TreeOptions,
         least_ns: u64,
+        required: Option<usize>,
     ) -> SpanTreeSelection {
         let mut selection = SpanTreeSelection {
             is_shown: vec![false; nodes.len()],
@@ -38,7 +39,8 @@ impl SpanTreeSelection {
             return selection;
         }
 
-        let essential = essential(nodes, options.duration_ns);
+        let mut essential = essential(nodes, options.duration_ns);
+        essential.extend(required);
         for mut at in essential.iter().copied() {
             while !std::mem::replace(&mut selection.is_shown[at], true) {
                 at = nodes[at].parent;

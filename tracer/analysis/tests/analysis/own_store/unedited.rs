@@ -1,7 +1,7 @@
 //! Stores as their own spans show them: with forwarded requests, several Raft groups, other work, a
 //! leader that is killed, and a recorder that keeps the ordinary tail.
 
-use raftlens_analysis::internal::show::sequence::Sequence;
+use raftlens_analysis::internal::show::request_view::RequestView;
 use raftlens_analysis::{Analysis, Confidence, GapKind, Population};
 
 use super::*;
@@ -187,7 +187,7 @@ fn overlapping_fsyncs_take_no_longer_than_the_write_in_its_diagram() {
         cluster.background("raft.persist", 1, at + 10..at + 90);
     }
 
-    let sequence = Sequence::new(&cluster.analysis(), Some(write)).unwrap();
+    let sequence = RequestView::new(&cluster.analysis(), Some(write)).unwrap();
     let labels: Vec<&str> = sequence.activations.iter().map(|bar| &*bar.label.text).collect();
     assert!(labels.contains(&"fsync ×8, 400 ms in total"), "{labels:?}");
 }

@@ -24,7 +24,7 @@ use raftlens_analysis::internal::results::finding::Finding;
 use raftlens_analysis::internal::results::logs::Diagnosis;
 use raftlens_analysis::internal::results::stores::HASHICORP;
 use raftlens_analysis::internal::show::document::Document;
-use raftlens_analysis::internal::show::sequence::Sequence;
+use raftlens_analysis::internal::show::request_view::RequestView;
 use raftlens_analysis::internal::show::text::Text;
 use raftlens_metrics::rules as metrics;
 use raftlens_model::internal::assemble::Assembly;
@@ -133,12 +133,12 @@ impl LogExtension for Rules {
         analysis: &Analysis,
         assembly: &Assembly<'_>,
         request: &Request,
-    ) -> Option<Sequence> {
-        show::sequence::draw(analysis, assembly, request)
+    ) -> Option<RequestView> {
+        show::request_view::draw(analysis, assembly, request)
     }
 
-    fn draw_finding(&self, analysis: &Analysis, finding: &Finding) -> Option<Sequence> {
-        Some(show::sequence::draw_finding(analysis, finding))
+    fn draw_finding(&self, analysis: &Analysis, finding: &Finding) -> Option<RequestView> {
+        Some(show::request_view::draw_finding(analysis, finding))
     }
 
     fn next_step(&self, facts: &Facts, cause: Cause) -> Option<&'static str> {

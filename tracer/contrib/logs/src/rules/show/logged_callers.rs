@@ -5,10 +5,10 @@ use std::ops::Range;
 use raftlens_analysis::internal::analysis::{Analysis, Request};
 use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
 use raftlens_analysis::internal::prepare::names::service_of;
-use raftlens_analysis::internal::show::sequence::model::{
-    ActivationKind, Label, MessageKind, Sequence,
+use raftlens_analysis::internal::show::request_view::wording::timed;
+use raftlens_analysis::internal::show::request_view::{
+    ActivationKind, Label, MessageKind, RequestView,
 };
-use raftlens_analysis::internal::show::sequence::wording::timed;
 use raftlens_analysis::internal::stats::periods::overlap;
 use raftlens_model::WaitState;
 use raftlens_model::internal::assemble::Assembly;
@@ -90,7 +90,7 @@ pub(super) fn callee<'a>(
 /// Draws the requests from lifeline `client` through the callers, around the store's request at
 /// `inner_ns`. Returns the lifeline of the last.
 pub(super) fn draw(
-    sequence: &mut Sequence,
+    sequence: &mut RequestView,
     mut client: usize,
     callers: &[Caller],
     inner_ns: Range<u64>,

@@ -3,7 +3,7 @@
 mod limits;
 mod log_facts;
 mod logged_callers;
+pub(super) mod request_view;
 pub(super) mod section;
-pub(super) mod sequence;
 mod sources;
 pub(super) mod text;

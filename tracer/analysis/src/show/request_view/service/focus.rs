@@ -7,11 +7,11 @@ use raftlens_model::internal::operation_names::is_name_of;
 use raftlens_model::internal::view::SpanView as _;
 
 use super::calls::Calls;
-use super::wording::capitalized;
 use crate::analysis::one_trace::{Lead, RequestReasons};
 use crate::attribution::critical_path::{CriticalPath, request_path};
 use crate::results::finding::{ComponentPart, Finding, Pattern, ReasonKind};
 use crate::results::label::FindingLabel;
+use crate::show::request_view::wording::capitalized;
 
 /// The wait for a slot is searched in this many spans: the call, and its wrappers and caller.
 const MAX_CALLERS: usize = 4;

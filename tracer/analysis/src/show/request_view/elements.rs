@@ -1,32 +1,10 @@
-//! The content of a sequence diagram, without coordinates.
+//! The elements of a view on its lifelines, without coordinates.
 
 use std::ops::Range;
 
+use super::RequestView;
 use super::wording::timed;
 use crate::stats::periods::{length, overlap};
-
-/// One request as a sequence diagram. All times are in nanoseconds since the Unix epoch.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Sequence {
-    /// The finding, in one sentence.
-    pub title: String,
-    /// Facts that identify the request, such as its operation and trace ID.
-    pub subtitle: Vec<String>,
-    /// The start and end of the request. Concurrent work and late acks may lie outside.
-    pub time_ns: Range<u64>,
-    /// The stores or services, from left to right.
-    pub lifelines: Vec<Lifeline>,
-    /// The activity of each lifeline.
-    pub activations: Vec<Activation>,
-    /// The messages between the lifelines. Of two messages sent at one time, the cause comes first.
-    pub messages: Vec<Message>,
-    /// Repeated calls.
-    pub loops: Vec<Loop>,
-    /// Notes on inferred or omitted elements.
-    pub notes: Vec<String>,
-    /// The time of the cause as the title states it, in nanoseconds. Not all of it may be drawn.
-    pub cause_ns: Option<u64>,
-}
 
 /// A store, a service or a client.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -80,7 +58,7 @@ pub enum ActivationKind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Activation {
-    /// An index into [`Sequence::lifelines`].
+    /// An index into [`RequestView::lifelines`].
     pub lifeline: usize,
     /// Its start and end.
     pub time_ns: Range<u64>,
@@ -114,7 +92,7 @@ pub enum MessageKind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Message {
-    /// The sender, as an index into [`Sequence::lifelines`].
+    /// The sender, as an index into [`RequestView::lifelines`].
     pub from: usize,
     /// The receiver.
     pub to: usize,
@@ -134,7 +112,7 @@ pub struct Message {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Loop {
-    /// The first request, as an index into [`Sequence::messages`].
+    /// The first request, as an index into [`RequestView::messages`].
     pub first: usize,
     /// The last response.
     pub last: usize,
@@ -153,7 +131,8 @@ impl Label {
     }
 }
 
-impl Sequence {
+#[doc(hidden)]
+impl RequestView {
     /// Returns the index of the lifeline with this name, adding it if it is new.
     pub fn lifeline(&mut self, name: &str) -> usize {
         self.lifelines.iter().position(|known| known.name == name).unwrap_or_else(|| {

@@ -1,10 +1,10 @@
 //! Draws the recorded fault behind a read, and its consequences, on the lifelines of their stores.
 
-use super::model::{ActivationKind, Emphasis, Label, MessageKind};
-use super::raft::Stores;
-use super::wording::timed;
+use super::Stores;
 use crate::requests::chain::Chain;
 use crate::results::cause::Cause;
+use crate::show::request_view::wording::timed;
+use crate::show::request_view::{ActivationKind, Emphasis, Label, MessageKind};
 use crate::stats::periods::{intersection, length, overlap};
 
 /// Whether the read's own waits and messages are too few to show a chain.
@@ -18,7 +18,7 @@ pub(super) fn is_needed(stores: &Stores<'_>, chain: &Chain) -> bool {
 
 pub(super) fn draw(stores: &mut Stores<'_>, chain: &Chain) {
     // A read that was rejected at once comes after its chain, so the axis has to start with that.
-    let time_ns = &mut stores.sequence.time_ns;
+    let time_ns = &mut stores.view.time_ns;
     for link in chain.links().filter(|link| link.cause != Cause::MemberDown) {
         if overlap(&link.period, time_ns) <= length(&link.period) / 10 {
             time_ns.start = time_ns.start.min(link.period.start);
@@ -36,10 +36,10 @@ pub(super) fn draw(stores: &mut Stores<'_>, chain: &Chain) {
         };
 
         let period = match link.cause {
-            Cause::MemberDown => intersection(&link.period, &stores.sequence.time_ns),
+            Cause::MemberDown => intersection(&link.period, &stores.view.time_ns),
             _ => link.period.clone(),
         };
-        let bar = stores.sequence.activate(lifeline, period, ActivationKind::Concurrent);
+        let bar = stores.view.activate(lifeline, period, ActivationKind::Concurrent);
         (bar.label, bar.is_inferred) = (label, !is_measured);
         if *link == chain.fault {
             bar.emphasis = Emphasis::Finding;
@@ -47,7 +47,7 @@ pub(super) fn draw(stores: &mut Stores<'_>, chain: &Chain) {
     }
 
     if chain.fault.cause == Cause::Partition {
-        let lost = stores.sequence.messages.iter_mut().filter(|it| it.kind == MessageKind::Lost);
+        let lost = stores.view.messages.iter_mut().filter(|it| it.kind == MessageKind::Lost);
         lost.for_each(|message| message.emphasis = Emphasis::Finding);
     }
 }

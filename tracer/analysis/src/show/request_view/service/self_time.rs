@@ -7,11 +7,11 @@ use std::ops::Range;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::view::SpanView as _;
 
-use super::model::{ActivationKind, Emphasis, Label};
-use super::request::{Drawing, MAX_BARS, SELF_TIME_DIVISORS};
-use super::wording::timed;
+use super::{Drawing, MAX_BARS, SELF_TIME_DIVISORS};
 use crate::attribution::critical_path::{CriticalPath, Step, StepKind};
 use crate::results::finding::Pattern;
+use crate::show::request_view::wording::timed;
+use crate::show::request_view::{ActivationKind, Emphasis, Label};
 use crate::stats::periods::{length, overlap};
 
 /// Within one process, an operation is labelled from 1/N of the request: 25 labels fill a screen.
@@ -58,7 +58,7 @@ impl Drawing<'_> {
             let call = self.calls.within(step.span);
             let Some(lifeline) = call.and_then(|call| self.lifelines.get(&call)) else { continue };
             let [is_visible, is_long] =
-                SELF_TIME_DIVISORS.map(|divisor| self.sequence.covers(&time_ns, divisor));
+                SELF_TIME_DIVISORS.map(|divisor| self.view.covers(&time_ns, divisor));
             let is_cause = is_cause(step) && step.duration_ns() >= least_ns && marked < MAX_BARS;
             let label = match (is_cause, is_long) {
                 (true, _) if marked == 0 => self.cause_label(step, count, cause_ns),
@@ -71,7 +71,7 @@ impl Drawing<'_> {
                 },
             };
             marked += usize::from(is_cause);
-            let bar = self.sequence.activate(*lifeline, time_ns, ActivationKind::Work);
+            let bar = self.view.activate(*lifeline, time_ns, ActivationKind::Work);
             (bar.has_failed, bar.label) = (self.calls.span(step.span).has_failed(), label);
             bar.emphasis = if is_cause { Emphasis::Finding } else { Emphasis::Critical };
         }
@@ -81,9 +81,9 @@ impl Drawing<'_> {
     /// no arrow names a step, so less is enough.
     fn sums<'s>(&self, steps: impl Iterator<Item = &'s Step>) -> HashMap<(usize, String), Label> {
         let mut sums: HashMap<(usize, String), (usize, u64)> = HashMap::new();
-        for step in steps.filter(|step| {
-            !self.sequence.covers(&(step.from_ns..step.to_ns), SELF_TIME_DIVISORS[1])
-        }) {
+        for step in steps
+            .filter(|step| !self.view.covers(&(step.from_ns..step.to_ns), SELF_TIME_DIVISORS[1]))
+        {
             let Some(lifeline) =
                 self.calls.within(step.span).and_then(|call| self.lifelines.get(&call))
             else {
@@ -97,7 +97,7 @@ impl Drawing<'_> {
             if self.calls.is_one_process { LOCAL_LABEL_DIVISOR } else { SELF_TIME_DIVISORS[1] };
         let mut labels = HashMap::new();
         for ((lifeline, name), (count, ns)) in sums {
-            if ns > self.sequence.duration_ns() / divisor {
+            if ns > self.view.duration_ns() / divisor {
                 let parts = (count > 1).then(|| format!("in {count} parts"));
                 labels.insert((lifeline, name.clone()), timed(&name, &(0..ns)).with(parts));
             }

@@ -12,13 +12,13 @@ use raftlens_analysis::internal::results::evidence::Evidence;
 use raftlens_analysis::internal::results::finding::Finding;
 use raftlens_analysis::internal::results::place::Place;
 use raftlens_analysis::internal::results::statement::StatementRow;
-use raftlens_analysis::internal::show::sequence::MAX_LIFELINES;
-use raftlens_analysis::internal::show::sequence::model::{
-    ActivationKind, Emphasis, Label, MessageKind, Sequence,
-};
-use raftlens_analysis::internal::show::sequence::raft::LABEL_DIVISOR;
-use raftlens_analysis::internal::show::sequence::wording::{
+use raftlens_analysis::internal::show::request_view::LABEL_DIVISOR;
+use raftlens_analysis::internal::show::request_view::MAX_LIFELINES;
+use raftlens_analysis::internal::show::request_view::wording::{
     NOT_SLOW, capitalized, strength, timed, trace, verdict_title,
+};
+use raftlens_analysis::internal::show::request_view::{
+    ActivationKind, Emphasis, Label, MessageKind, RequestView,
 };
 use raftlens_analysis::internal::stats::periods::{hull, length, overlap};
 use raftlens_model::WaitState;
@@ -37,7 +37,7 @@ pub(in crate::rules) fn draw(
     analysis: &Analysis,
     assembly: &Assembly<'_>,
     request: &Request,
-) -> Option<Sequence> {
+) -> Option<RequestView> {
     let through_store = || {
         let waits = request.waits_in(assembly)?;
         let entry = waits.facts.logged.as_deref().filter(|entry| is_api_server(&entry.store))?;
@@ -59,7 +59,7 @@ fn draw_with_caller(
     analysis: &Analysis,
     assembly: &Assembly<'_>,
     (request, caller): (&Request, Option<Caller>),
-) -> Option<Sequence> {
+) -> Option<RequestView> {
     let waits = &request.waits_in(assembly)?;
     let entry = waits.facts.logged.as_deref()?;
     let operation = &*assembly.traces().spans.get(waits.root)?.name;
@@ -70,7 +70,7 @@ fn draw_with_caller(
         caller.map_or_else(|| logged_callers::traced(assembly, waits.root), |caller| vec![caller]);
     let own_ns = waits.start_ns..waits.end_ns();
     let time_ns = callers.iter().map(|caller| caller.time_ns.clone()).fold(own_ns.clone(), hull);
-    let mut sequence = Sequence { time_ns, ..Sequence::default() };
+    let mut sequence = RequestView { time_ns, ..RequestView::default() };
     let client = sequence.lifeline("client");
     let client = logged_callers::draw(&mut sequence, client, &callers, own_ns);
     let home =
@@ -134,7 +134,12 @@ struct Drawn<'a> {
 }
 
 /// Draws the round to the leader and the cited events, with the accent on the place at fault.
-fn draw_cause(sequence: &mut Sequence, drawn: &Drawn<'_>, explanation: &Explanation, logs: &Logs) {
+fn draw_cause(
+    sequence: &mut RequestView,
+    drawn: &Drawn<'_>,
+    explanation: &Explanation,
+    logs: &Logs,
+) {
     let Drawn { waits, entry, home, leader, .. } = *drawn;
     let at_fault = lifelines_of(sequence, &explanation.at_fault);
     let place = at_fault.first().copied();
@@ -176,14 +181,14 @@ fn is_own_line(cited: &Evidence, request: &Attribution, entry: &Logged) -> bool 
 }
 
 /// Draws a finding without a request: the cited events, over the time that they span.
-pub(in crate::rules) fn draw_finding(analysis: &Analysis, finding: &Finding) -> Sequence {
+pub(in crate::rules) fn draw_finding(analysis: &Analysis, finding: &Finding) -> RequestView {
     let logs = Logs::of(analysis.log_state());
     let lines: Vec<&Evidence> = finding.store().cited.iter().take(MAX_EVENTS).collect();
     let times = lines.iter().filter(|line| line.has_line()).map(|line| time_of(line, logs));
     let time_ns =
         times.reduce(|all, one| all.start.min(one.start)..all.end.max(one.end)).unwrap_or_default();
 
-    let mut sequence = Sequence { time_ns: time_ns.clone(), ..Sequence::default() };
+    let mut sequence = RequestView { time_ns: time_ns.clone(), ..RequestView::default() };
     add_nodes(&mut sequence, &finding.store().cited, analysis);
     let place = lifelines_of(&mut sequence, &finding.at_fault).first().copied();
     draw_events(&mut sequence, &lines, place, logs);
@@ -206,7 +211,7 @@ pub(in crate::rules) fn draw_finding(analysis: &Analysis, finding: &Finding) -> 
 }
 
 /// Returns the first cited metric of the node on a lifeline, or of any node.
-fn metrics_of(sequence: &Sequence, lifeline: Option<usize>, cited: &[Evidence]) -> Vec<String> {
+fn metrics_of(sequence: &RequestView, lifeline: Option<usize>, cited: &[Evidence]) -> Vec<String> {
     let is_own =
         |line: &&Evidence| lifeline.is_none_or(|at| sequence.lifelines[at].name == *line.node.name);
     cited
@@ -220,7 +225,7 @@ fn metrics_of(sequence: &Sequence, lifeline: Option<usize>, cited: &[Evidence]) 
 
 /// Marks every place at fault, and draws the cause on each node after the first.
 fn mark_others(
-    sequence: &mut Sequence,
+    sequence: &mut RequestView,
     at_fault: &[Place],
     (cause, time_ns): (Cause, Range<u64>),
     cited: &[Evidence],
@@ -244,7 +249,7 @@ fn mark_others(
 }
 
 /// Capitalizes a sentence, unless it starts with a name such as `n1` or `etcd`.
-fn headline(sequence: &Sequence, sentence: &str) -> String {
+fn headline(sequence: &RequestView, sentence: &str) -> String {
     let word = sentence.split(' ').next().unwrap_or_default();
     let is_name = word == "etcd" || sequence.lifelines.iter().any(|node| node.name == word);
     match !is_name && word.chars().all(|letter| letter.is_ascii_lowercase()) {
@@ -254,7 +259,7 @@ fn headline(sequence: &Sequence, sentence: &str) -> String {
 }
 
 /// Adds a lifeline for each cited node, and then for the other members of the products so far.
-fn add_nodes(sequence: &mut Sequence, evidence: &[Evidence], analysis: &Analysis) {
+fn add_nodes(sequence: &mut RequestView, evidence: &[Evidence], analysis: &Analysis) {
     let cited: Vec<String> = evidence.iter().map(|line| line.node.name.to_string()).collect();
     let known = sequence.lifelines.iter().map(|lifeline| &lifeline.name).chain(&cited);
     let products: Vec<&str> = known.filter_map(|name| product(analysis, name)).collect();
@@ -287,13 +292,13 @@ fn location(line: &Evidence) -> String {
 }
 
 /// Returns the lifelines of the first place at fault. A member whose log was not read gets a new one.
-fn lifelines_of(sequence: &mut Sequence, at_fault: &[Place]) -> Vec<usize> {
+fn lifelines_of(sequence: &mut RequestView, at_fault: &[Place]) -> Vec<usize> {
     let nodes = at_fault.first().map_or(&[][..], Place::ends);
     nodes.iter().map(|node| sequence.lifeline(&node.to_string())).collect()
 }
 
 /// Draws the waits, and returns the index of the longest. A wait for another store is a call.
-fn draw_waits(sequence: &mut Sequence, request: &Attribution, home: usize) -> Option<usize> {
+fn draw_waits(sequence: &mut RequestView, request: &Attribution, home: usize) -> Option<usize> {
     let steps = request.facts.waits.as_ref().map_or(&[][..], |waits| &waits.longest);
     let mut longest: Option<(u64, usize)> = None;
     for share in &request.shares {
@@ -342,7 +347,7 @@ fn draw_waits(sequence: &mut Sequence, request: &Attribution, home: usize) -> Op
 /// Draws the messages that the longest wait for a quorum implies. `slow_link` is set if the network
 /// is the cause, with the voter if the slow link is not that between the request's node and the leader.
 fn draw_round(
-    sequence: &mut Sequence,
+    sequence: &mut RequestView,
     request: &Attribution,
     (home, leader): (usize, usize),
     slow_link: Option<Option<usize>>,
@@ -383,11 +388,11 @@ fn draw_round(
 }
 
 /// Draws the cited lines of the logs. Those of the node `place` are the cause.
-fn draw_events(sequence: &mut Sequence, lines: &[&Evidence], place: Option<usize>, logs: &Logs) {
+fn draw_events(sequence: &mut RequestView, lines: &[&Evidence], place: Option<usize>, logs: &Logs) {
     let window = sequence.time_ns.clone();
     let mut is_marked = false;
     for line in lines.iter().filter(|line| line.has_line()).take(MAX_EVENTS) {
-        let is_node = |node: &raftlens_analysis::internal::show::sequence::Lifeline| {
+        let is_node = |node: &raftlens_analysis::internal::show::request_view::Lifeline| {
             node.name == *line.node.name
         };
         let Some(lifeline) = sequence.lifelines.iter().position(is_node) else { continue };
@@ -411,7 +416,7 @@ fn draw_events(sequence: &mut Sequence, lines: &[&Evidence], place: Option<usize
 
 /// Marks a cause that no logged interval shows: the longest wait, on the node at fault.
 fn mark(
-    sequence: &mut Sequence,
+    sequence: &mut RequestView,
     drawn: &Drawn<'_>,
     place: Option<usize>,
     cause: Cause,
@@ -437,7 +442,7 @@ fn mark(
 
 /// Draws a cause over an interval that it explains, although its own start and end were not logged.
 fn draw_inferred(
-    sequence: &mut Sequence,
+    sequence: &mut RequestView,
     (lifeline, mut time_ns): (usize, Range<u64>),
     cause: Cause,
     details: Vec<String>,

@@ -30,7 +30,6 @@ const URL_KEYS: [&str; 2] = ["url.full", "http.url"];
 pub(super) struct Call<'a> {
     /// The call during which it was made; the request is its own parent.
     pub(super) parent: usize,
-    pub(super) children: Vec<usize>,
     pub(super) callee: &'a str,
     /// The caller's span, if it has one.
     pub(super) client: Option<usize>,
@@ -173,11 +172,7 @@ impl<'a> Calls<'a> {
 
     fn add(&mut self, parent: usize, callee: &'a str, client: Option<usize>, server: usize) {
         let (at, is_backend) = (self.all.len(), client == Some(server));
-        if let Some(parent) = self.all.get_mut(parent) {
-            parent.children.push(at);
-        }
-        let children = Vec::new();
-        self.all.push(Call { parent, children, callee, client, server, is_backend, path_ns: 0 });
+        self.all.push(Call { parent, callee, client, server, is_backend, path_ns: 0 });
         self.within.insert(server, at);
         self.ends.extend(client.into_iter().chain([server]).map(|span| (span, at)));
     }

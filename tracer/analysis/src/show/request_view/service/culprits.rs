@@ -2,23 +2,22 @@
 
 use raftlens_model::TraceId;
 
-use super::model::{ActivationKind, Emphasis, Label, MessageKind};
-use super::request::Drawing;
-use super::wording::{timed, trace};
+use super::Drawing;
 use crate::results::finding::Pattern;
+use crate::show::request_view::wording::{timed, trace};
+use crate::show::request_view::{ActivationKind, Emphasis, Label, MessageKind};
 use crate::stats::periods::{length, overlap};
 
 impl Drawing<'_> {
     /// A message to a paused process looks like transit time. Moves the accent to that process.
     pub(super) fn draw_stall(&mut self, service: &str) {
-        let sequence = &mut self.sequence;
-        let Some(lifeline) =
-            sequence.lifelines.iter().position(|lifeline| lifeline.name == service)
+        let view = &mut self.view;
+        let Some(lifeline) = view.lifelines.iter().position(|lifeline| lifeline.name == service)
         else {
             return;
         };
         let marked =
-            sequence.messages.iter_mut().filter(|message| message.emphasis == Emphasis::Finding);
+            view.messages.iter_mut().filter(|message| message.emphasis == Emphasis::Finding);
         let Some(message) = marked
             .filter(|message| message.to == lifeline)
             .max_by_key(|message| length(&message.time_ns))
@@ -33,7 +32,7 @@ impl Drawing<'_> {
             _ => Label::new(message.label.details.first().cloned().unwrap_or_default()),
         };
         let label = timed("stall", &time_ns).with([format!("{service} handled no message")]);
-        let bar = sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
+        let bar = view.activate(lifeline, time_ns, ActivationKind::Concurrent);
         (bar.emphasis, bar.is_inferred, bar.label) = (Emphasis::Finding, true, label);
     }
 
@@ -43,7 +42,7 @@ impl Drawing<'_> {
         let Some(blocked) = self.focus.span else { return };
         let roots = assembly.roots().filter(|root| calls.span(*root).trace_id == culprit);
         let spans = roots.flat_map(|root| assembly.descendants(root));
-        let wait_ns = self.sequence.finding_intervals().max_by_key(|time_ns| length(time_ns));
+        let wait_ns = self.view.finding_intervals().max_by_key(|time_ns| length(time_ns));
         let Some(wait_ns) = wait_ns.cloned() else { return };
         let is_near = |at: usize| calls.service(at) == calls.service(blocked);
         // The holder of a slot runs the same operation; any other culprit is named by its request.
@@ -52,8 +51,8 @@ impl Drawing<'_> {
         let rank =
             |at: &usize| (is_near(*at), is_same(*at), shared_ns(*at), length(&calls.time_ns(*at)));
         let Some(span) = spans.filter(|at| shared_ns(*at) > 0).max_by_key(rank) else { return };
-        let lifeline = self.sequence.lifeline("other trace");
-        self.sequence.lifelines[lifeline].role = format!("on {}", calls.service(span));
+        let lifeline = self.view.lifeline("other trace");
+        self.view.lifelines[lifeline].role = format!("on {}", calls.service(span));
         let verb = match self.focus.pattern {
             Some(Pattern::HeldLock) => "holds the lock",
             _ if self.focus.is_limit() => "ahead in the queue",
@@ -71,13 +70,13 @@ impl Drawing<'_> {
             let held = acquired_ns.unwrap_or(time_ns.start)..time_ns.end.min(wait_ns.end);
             let label = timed(verb, &held).with([calls.operation(span), trace(culprit)]);
 
-            let bar = self.sequence.activate(lifeline, held, ActivationKind::Concurrent);
+            let bar = self.view.activate(lifeline, held, ActivationKind::Concurrent);
             (bar.emphasis, bar.is_inferred, bar.label) = (Emphasis::Finding, true, label);
             return;
         }
 
         let label = timed(&calls.operation(span), &time_ns).with([verb.to_owned(), trace(culprit)]);
-        let bar = self.sequence.activate(lifeline, time_ns, ActivationKind::Concurrent);
+        let bar = self.view.activate(lifeline, time_ns, ActivationKind::Concurrent);
         // One of many requests in a queue is no cause by itself.
         let emphasis = if self.focus.is_limit() { Emphasis::Context } else { Emphasis::Finding };
         (bar.emphasis, bar.label) = (emphasis, label);

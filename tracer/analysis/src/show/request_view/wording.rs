@@ -1,11 +1,11 @@
-//! The phrases that all sequence diagrams share.
+//! The phrases that all views of a request share.
 
 use std::ops::Range;
 
 use raftlens_model::TraceId;
 use raftlens_model::internal::duration::write_duration;
 
-use super::model::Label;
+use super::Label;
 use crate::analysis::{Analysis, Class, Confidence, Request};
 use crate::stats::periods::length;
 
