@@ -39,8 +39,8 @@ test("every value is found, and where there is none the page says what there is"
   assert.equal(await found(page, "status!=error"), 400);
   assert.equal(await found(page, "region=asia"), 0);
   assert.match(await page.locator(".table .nothing").innerText(), /region is never asia, but eu-1/);
-  await page.goto(`${served.url}#why=gone`);
-  await page.waitForSelector("text=no request has this cause any more");
+  await page.goto(`${served.url}#answer=gone`);
+  await page.waitForSelector("text=the latest requests do not have this finding");
   assert.deepEqual(faults, []);
 });
 
