@@ -36,7 +36,7 @@ RAFTLENS = $(CARGO_TARGET_DIR)/ci/raftlens
 .PHONY: test-long test-programs test-rocksdb
 
 ## Start a three-store cluster, read through every path, and write traces and charts to out/.
-# From Cargo 1.91 on, it shares its dependencies with `cargo run`. Its program has fewer features, so that
+# It shares its dependencies with `cargo run`. Its program has fewer features, so that
 # has a directory of its own.
 demo: setup
 	@export CARGO_BUILD_BUILD_DIR="$(CARGO_TARGET_DIR)" CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/demo"; \

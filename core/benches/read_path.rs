@@ -22,7 +22,7 @@ use raftlens_core::{
     Client, Clock, Cluster, ClusterConfig, Mutation, RaftKv, ReadFrom, ReadMode, SnapContext,
 };
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use rocksdb::{BlockBasedOptions, DB, DBCompressionType, Options, ReadOptions};
 
 const KEYS: usize = 10_000;

@@ -6,7 +6,7 @@
 use std::fmt;
 
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use uuid::Uuid;
 
 macro_rules! id {

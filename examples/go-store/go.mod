@@ -1,6 +1,6 @@
 module raftlens/examples/go-store
 
-go 1.26.0
+go 1.27.0
 
 require (
 	go.etcd.io/raft/v3 v3.7.0
@@ -19,5 +19,5 @@ require (
 	go.opentelemetry.io/auto/sdk v1.2.2 // indirect
 	go.opentelemetry.io/otel/log v1.48.0 // indirect
 	go.opentelemetry.io/otel/metric v1.48.0 // indirect
-	golang.org/x/sys v0.50.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
 )

@@ -81,7 +81,7 @@ fn refuse_input(output: &Path) -> Result<()> {
 
     let real = paths::real(output);
     let is_source = real.extension().is_some_and(|it| it == "rs") || real.ends_with("Cargo.toml");
-    let source = Some(&real).filter(|_| is_source && HAS_READ_SOURCE.load(Ordering::Relaxed));
+    let source = (is_source && HAS_READ_SOURCE.load(Ordering::Relaxed)).then_some(&real);
 
     for input in inputs().iter().chain(source) {
         let is_stdin = input == Path::new("-");

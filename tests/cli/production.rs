@@ -15,7 +15,7 @@ use raftlens_tracer::internal::format;
 use raftlens_tracer::model::{Span, TraceSet};
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use serde_json::Value;
 
 use crate::invariants::command::Sandbox;

@@ -10,7 +10,7 @@ use raftlens_tracer::model::{
     Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::program;
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use raftlens_cluster::{ClusterConfig, ReadFrom, StoreId};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use serde_json::Value;
 
 use crate::own_runs::raftlens;

@@ -241,7 +241,7 @@ fn build_shim() -> Result<PathBuf, String> {
     fs::write(&source, include_str!("shim.c")).unwrap();
 
     let mut compiler = Command::new("cc");
-    compiler.args(["-shared", "-fPIC", "-o"]).args([&library, &source]).arg("-ldl");
+    compiler.args(["-std=gnu23", "-shared", "-fPIC", "-o"]).args([&library, &source]).arg("-ldl");
     let status = compiler.status().map_err(|error| format!("there is no C compiler: {error}"))?;
     assert!(status.success(), "shim.c does not compile");
     Ok(library)

@@ -11,7 +11,7 @@ use raftlens_tracer::model::TraceSet;
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, draw};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::map_svg;
 use crate::run::{Truth, describe, operations, record};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::scenario::Scenario;
 
@@ -38,7 +38,7 @@ impl LinkScript {
         let voters = *[3, 5].choose(rng).unwrap();
         let followers = Vec::from_iter(2..=voters);
         let count = rng.random_range(1..voters as usize);
-        let chosen = Vec::from_iter(followers.choose_multiple(rng, count).copied());
+        let chosen = Vec::from_iter(followers.sample(rng, count).copied());
 
         let names = Vec::from_iter(chosen.iter().map(|id| format!("n{id}"))).join(",");
         let links = [format!("n1->{names}"), format!("{names}->n1"), format!("n1<->{names}")];

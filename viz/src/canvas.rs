@@ -167,7 +167,7 @@ impl Svg {
         let (class, points, width) = (format!("stroke-{name}"), coordinates(points), number(width));
         let mut attributes = vec![("class", &*class), ("points", &points), ("fill", "none")];
         attributes.extend([("stroke", color.light), ("stroke-width", &width)]);
-        attributes.extend(Some(("stroke-dasharray", dashes)).filter(|_| !dashes.is_empty()));
+        attributes.extend((!dashes.is_empty()).then_some(("stroke-dasharray", dashes)));
         self.0.empty("polyline", &attributes);
     }
 

@@ -3,7 +3,7 @@
 
 use raftlens_core::history::{History, Op, OpKind};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// The size of a history. Half of its operations are reads.
 #[derive(Clone, Copy)]

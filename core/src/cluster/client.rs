@@ -264,6 +264,7 @@ impl Client {
         }
     }
 
+    #[expect(clippy::result_large_err, reason = "its callers take the error apart at once")]
     async fn write_once(&self, mutation: &Mutation, attempt: Attempt) -> Result<(), FailedWrite> {
         let (key, from) = (&mutation.key, ReadFrom::Leader);
         let (kv, ctx) = self.context(key, from).map_err(|error| {

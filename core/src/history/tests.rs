@@ -1,7 +1,7 @@
 //! The checker detects violations, agrees with the reference search, and scales.
 
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::clock::Instant;

@@ -33,7 +33,7 @@ use std::sync::Arc;
 
 use raft::{RawNode, StateRole};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 pub(crate) use self::fsm::{PeerFsm, PeerFsmDelegate};
 pub(crate) use self::hibernate::Hibernation;

@@ -8,7 +8,7 @@
 
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;

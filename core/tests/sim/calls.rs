@@ -6,7 +6,7 @@ use raftlens_core::sim::script::play;
 use raftlens_core::sim::{Invariant, OpId};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 const NS_PER_MS: u64 = 1_000_000;
 

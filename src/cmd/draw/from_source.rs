@@ -87,7 +87,7 @@ pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<Exit
             loader.overview(&recipe)?
         };
         loader.add_times(&recipe, &mut graph)?;
-        write_chart(args, &graph)?;
+        return write_chart(args, &graph);
     }
     Ok(ExitCode::SUCCESS)
 }

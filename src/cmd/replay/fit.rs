@@ -107,7 +107,7 @@ pub(super) fn joined(mut periods: Vec<Range<u64>>, overlap_ns: u64) -> Vec<Range
 #[cfg(test)]
 mod tests {
     use rand::rngs::SmallRng;
-    use rand::{Rng as _, SeedableRng as _};
+    use rand::{RngExt as _, SeedableRng as _};
 
     use super::*;
 

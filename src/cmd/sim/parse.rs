@@ -96,6 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[expect(clippy::single_range_in_vec_init, reason = "seeds are a list of ranges")]
     fn seeds_are_numbers_ranges_and_lists() {
         assert_eq!(seeds("17"), Ok(vec![17..=17]));
         assert_eq!(seeds("1..2000"), Ok(vec![1..=2000]));

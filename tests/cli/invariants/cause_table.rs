@@ -5,7 +5,7 @@ use raftlens_tracer::format::Format;
 use raftlens_tracer::model::Status;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use serde_json::Value;
 
 use super::command::Sandbox;

@@ -1,7 +1,7 @@
 //! Independent calls get no concurrency limit under any load, and calls behind a pool get one.
 
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use serde_json::json;
 
 use super::command::Sandbox;

@@ -6,7 +6,7 @@ use raftlens_model::{
     TraceSet, Value,
 };
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// Makes trace sets.
 pub struct Maker {

@@ -7,7 +7,7 @@ use std::io::{self, Write};
 use std::ops::Range;
 
 use rand::rngs::StdRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 /// The time of the first scrape, in seconds since the Unix epoch: 2026-03-01T14:00:00Z.
 pub const START_S: u64 = 1_772_373_600;

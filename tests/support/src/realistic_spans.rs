@@ -5,7 +5,7 @@ use raftlens_model::{
     TraceSet, Value,
 };
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 const SERVICES: [&str; 6] = ["gateway", "cart", "checkout", "payment", "inventory", "mail"];
 const ROUTES: [&str; 8] = [

@@ -2,7 +2,7 @@
 
 use raftlens_model::{ArcStr, Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// Generates reads in start order. Of every four, the first is a ReadIndex batch leader, the second
 /// joins its batch, the third is a lease read, and the fourth a follower read.

@@ -3,7 +3,7 @@
 
 use raftlens_model::{Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 const US: u64 = 1_000;
 const MS: u64 = 1_000_000;

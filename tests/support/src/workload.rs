@@ -4,8 +4,8 @@ use proptest::prelude::*;
 use raftlens_model::{
     Attribute, Resource, Span, SpanId, SpanKind, Status, TraceId, TraceSet, Value,
 };
+use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
 
 /// One millisecond in nanoseconds.
 pub const MS: u64 = 1_000_000;

@@ -18,7 +18,7 @@ mod linux {
     use std::{fs, io, thread};
 
     use rand::rngs::SmallRng;
-    use rand::{Rng as _, SeedableRng as _};
+    use rand::{RngExt as _, SeedableRng as _};
     use tracing::{debug_span, info_span};
 
     const CASE: &str = "HOST_CASE";

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use raft::Result;
 use raft::eraftpb::Message;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::recording::Recording;
 use crate::scenario::{FaultKind, LEADER, LOADED_NS, Scenario};

@@ -7,7 +7,7 @@ use std::time::Duration;
 use raftlens_model::{Attribute, Resource, Span, TraceSet, Value};
 use raftlens_record::recorder::FlightRecorder;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use tracing::Dispatch;
 
 use crate::SECOND;

@@ -11,9 +11,9 @@ use raftlens_tracer::format::{Format, Warning};
 use raftlens_tracer::internal::analysis::pipeline::Pipeline;
 use raftlens_tracer::internal::format::Notice;
 use raftlens_tracer::model::{SpanId, TraceSet};
+use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;
-use rand::{Rng as _, SeedableRng as _};
 
 use crate::config;
 use crate::encoding::{export_lines, write};

@@ -9,8 +9,8 @@ use raftlens_logs::readers::name_file;
 use raftlens_tracer::format::ReadOptions;
 use raftlens_tracer::internal::format::{self, Notice};
 use raftlens_tracer::model::{Value, find};
+use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
 
 use crate::config;
 use crate::encoding::{gzip, zstd};

@@ -5,7 +5,7 @@ use std::io::Write as _;
 use flate2::write::GzEncoder;
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::{Span, TraceSet};
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use serde_json::json;
 

@@ -6,9 +6,9 @@ use proptest::prelude::*;
 use raftlens_tracer::analysis::{Analysis, Finding, Input, Options};
 use raftlens_tracer::model::find;
 use raftlens_tracer::{analyze, format};
+use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
 use serde_json::{Value, json};
 
 use crate::archives::{Member, tar, zip};

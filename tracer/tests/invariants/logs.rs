@@ -8,9 +8,9 @@ use raftlens_logs::readers::{Deduplicator, name_file};
 use raftlens_tracer::format::ReadOptions;
 use raftlens_tracer::internal::format::{self, Notice};
 use raftlens_tracer::model::{Span, TraceSet};
+use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;
-use rand::{Rng as _, SeedableRng as _};
 
 use crate::config;
 use crate::encoding::{gzip, zstd};

@@ -10,8 +10,8 @@ use raftlens_tracer::Threads;
 use raftlens_tracer::format::{Format, ReadOptions};
 use raftlens_tracer::internal::format;
 use raftlens_tracer::model::TraceSet;
+use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
 
 use crate::config;
 use crate::encoding::{canonical, difference, export_lines, gzip, write, zstd};

@@ -6,9 +6,9 @@ use std::io::BufReader;
 use proptest::prelude::*;
 use raftlens_tracer::format::ReadOptions;
 use raftlens_tracer::internal::format::{self, Notice};
+use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;
-use rand::{Rng as _, SeedableRng as _};
 
 use crate::config;
 use crate::encoding::gzip;

@@ -10,7 +10,7 @@ use std::fs;
 use std::path::Path;
 
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::{ALLOCATOR, lock_allocator};
 use targets::{TARGETS, Target};

@@ -71,7 +71,7 @@ export function Spans({ store, trace, bars, longest, colors, lanes, culprit }: S
   /** Opens what a span is in, and brings it into sight. */
   const reveal = (span: number) => {
     const next = new Set(closed);
-    for (let above = bars.spans[span]?.parent ?? -1; above >= 0; ) {
+    for (let above = bars.spans[span]?.parent ?? -1; above >= 0;) {
       next.delete(above);
       above = bars.spans[above]?.parent ?? -1;
     }

@@ -82,7 +82,7 @@ impl Cache {
         source: &Source,
     ) -> io::Result<()> {
         let content =
-            postcard::to_allocvec(&(spelling(paths), seen, source)).map_err(io::Error::other)?;
+            postcard::to_vec(&(spelling(paths), seen, source)).map_err(io::Error::other)?;
         if exceeds_size_limit(content.len() + size_of::<u64>()) {
             return Err(io::ErrorKind::FileTooLarge.into());
         }

@@ -1,7 +1,7 @@
 //! Fuzzes a peer with invalid messages, which must never make it panic.
 
 use raft::eraftpb::{Entry, Message};
-use rand::Rng;
+use rand::RngExt;
 
 use super::*;
 use crate::router::message::Payload;

@@ -7,7 +7,7 @@ mod damage;
 use raft::eraftpb::SnapshotMetadata;
 use raft::storage::MemStorage;
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::*;
 use crate::engine::{Durability, MemoryEngine};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 
 use crate::sim::command::{Command, Edges, SplitAt};
 use crate::sim::known_causes::clients::{Behaviour, Kind, key_after};

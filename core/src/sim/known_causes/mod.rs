@@ -41,7 +41,7 @@ mod stores_data;
 
 use std::ops::Range;
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 
 use crate::sim::command::{Burden, Command, Part};
 use crate::sim::known_causes::clients::Kind;

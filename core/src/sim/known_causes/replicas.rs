@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use rand::Rng;
+use rand::RngExt;
 
 use crate::sim::command::{Burden, Command, Edges, Part};
 use crate::sim::known_causes::clients::{Behaviour, Kind};

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::pd::Pd;
 use crate::sim::clock::whole_ns;

@@ -1,6 +1,6 @@
 //! A node's apply worker in simulated time, and the oracles that watch what it applies.
 
-use rand::Rng;
+use rand::RngExt;
 
 use crate::apply::{ApplyRes, ApplyTask, apply};
 use crate::ids::RegionId;

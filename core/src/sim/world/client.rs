@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::error::Error;
 use crate::local_reader::snapshot_cache::ThreadReadId;

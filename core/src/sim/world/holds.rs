@@ -4,7 +4,7 @@
 //! messages overtake the held ones, and its links are released one by one.
 
 use raft::eraftpb::MessageType;
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
 
@@ -55,7 +55,7 @@ impl RandomHold {
         let (holds_incoming, holds_outgoing) =
             [(true, false), (false, true), (true, true)][rng.random_range(0..3)];
         let mut links = Vec::new();
-        for other in others.choose_multiple(rng, count) {
+        for other in others.sample(rng, count) {
             if holds_incoming {
                 links.push((*other, node));
             }

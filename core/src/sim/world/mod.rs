@@ -39,7 +39,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use crate::config::Config;
 use crate::error::Error;

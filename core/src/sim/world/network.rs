@@ -6,7 +6,7 @@
 use std::fmt;
 use std::ops::Range;
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 use crate::codec::{MESSAGE_TYPES, message_type_name};

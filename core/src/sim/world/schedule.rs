@@ -7,7 +7,7 @@
 
 use std::ops::Range;
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 
@@ -71,7 +71,7 @@ impl FaultSchedule {
 
         if pace == SchedulePace::Quick {
             let count = rng.random_range(0..=FEW);
-            enabled.extend(others.choose_multiple(rng, count));
+            enabled.extend(others.sample(rng, count));
         } else {
             // A kind with a low weight is also in fewer worlds.
             enabled = faults.to_vec();

@@ -15,7 +15,7 @@ use raftlens_core::{
     StoreId,
 };
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use tokio::sync::watch;
 
 const CLIENTS: u64 = 6;

@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 use journal::Journal;
 use raftlens_core::{Client, Cluster, ClusterConfig, Config, Error, ReadFrom};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// The data directory of the child process.
 const FOLDER: &str = "RAFTLENS_SOAK_CHILD";

@@ -7,7 +7,7 @@ use raftlens_core::{
     AdminCommand, ChangePeers, Cluster, Error, PeerChange, PeerChangeKind, PeerMeta, PeerRole,
     PrepareMerge, ReadFrom, Region, RegionId, Split, SplitPiece, StoreId,
 };
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use serde_json::json;
 
 use super::truth::{Delay, Group, Request, clock};

@@ -6,7 +6,7 @@ use raftlens_model::{
     Attribute, Resource, Span, SpanId, SpanKind, Status, TraceId, TraceSet, Value,
 };
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::Made;
 use super::plan::{Call, Calls, Cause, Shop};

@@ -7,7 +7,7 @@ use raftlens_formats::{Format, FormatError, read, read_partial, write};
 use raftlens_model::{Status, TraceSet};
 use raftlens_test_support::edge_case_traces::{Maker, content, written};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// A request that has an event, a link and an error.
 const REQUEST: &str = r#"{"resourceSpans":[{

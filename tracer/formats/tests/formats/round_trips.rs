@@ -5,7 +5,7 @@ use raftlens_model::{Attribute, Link, Span, SpanId, TraceSet, Value};
 use raftlens_test_support::Sweep;
 use raftlens_test_support::edge_case_traces::{Maker, content, written};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// The writable text formats.
 const WRITTEN: [Format; 4] =

@@ -11,7 +11,7 @@ use raftlens_formats::{Format, FormatError, ReadOptions, read, read_partial, str
 use raftlens_model::TraceSet;
 use raftlens_test_support::edge_case_traces::{Maker, content, written};
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// The formats that are streamed.
 const STREAMED: [Format; 4] =

@@ -23,7 +23,7 @@ fn files(requests: usize) -> [String; 3] {
         format::write(&request, &mut lines, Format::OtlpJsonLines).unwrap();
         let mut document = Vec::new();
         format::write(&request, &mut document, Format::JaegerJson).unwrap();
-        documents.extend(document.into_iter().filter(|byte| *byte != b'\n').chain([b'\n']));
+        documents.extend(document.into_iter().filter(|byte| *byte != b'\n').chain(*b"\n"));
         all.append(request);
     }
     format::write(&all, &mut jaeger, Format::JaegerJson).unwrap();

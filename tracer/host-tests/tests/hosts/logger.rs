@@ -8,7 +8,7 @@ use std::{fmt, io};
 use raftlens_record::TraceContext;
 use raftlens_record::recorder::FlightRecorder;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use tracing::field::Empty;
 use tracing::{
     Dispatch, Span, Subscriber, debug, debug_span, error, info, info_span, warn, warn_span,

@@ -42,7 +42,7 @@ struct Meter {
 impl Meter {
     fn open() -> Meter {
         let take_one = |files| (files < MAX_FILES).then_some(files + 1);
-        let has_file = FILES.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_one).is_ok();
+        let has_file = FILES.try_update(Ordering::Relaxed, Ordering::Relaxed, take_one).is_ok();
         let counters = if has_file { ThreadCounters::open() } else { ThreadCounters::default() };
         Meter { counters, has_file, process: fork::salt(), reading: None, lap: None }
     }

@@ -17,7 +17,7 @@ use raft::{Config, RawNode, ReadOnlyOption, SnapshotStatus};
 use raftlens_raft_rs::{ApplyTracer, ReadAttempt, Request, TracedNode, WriteAttempt};
 use raftlens_record::recorder::FlightRecorder;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use tracing::Dispatch;
 
 use crate::drop_in;

@@ -64,7 +64,7 @@ impl Histograms {
             return Some(counts);
         }
         let take = |tables_left: u64| tables_left.checked_sub(1);
-        self.tables_left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).ok()?;
+        self.tables_left.try_update(Ordering::Relaxed, Ordering::Relaxed, take).ok()?;
         let tables = self.threads[thread].get_or_init(|| PerThread(ByCallsite::new(OnceLock::new)));
         let new = || Box::new(HistogramCounts(std::array::from_fn(|_| AtomicU64::new(0))));
         Some(tables.0.at(callsite).get_or_init(new))

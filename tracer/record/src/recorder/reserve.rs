@@ -58,7 +58,7 @@ impl Reserve {
     pub(super) fn take(&self, name: NameHash) -> bool {
         // A busy route only reads its slot, so the cache line stays shared.
         let next = |used: u8| (used < RESERVED_CALLS).then(|| used + 1);
-        self.slot(name).fetch_update(Ordering::Relaxed, Ordering::Relaxed, next).is_ok()
+        self.slot(name).try_update(Ordering::Relaxed, Ordering::Relaxed, next).is_ok()
     }
 
     /// Gives up the rest of the reserve of a name.

@@ -5,7 +5,7 @@ use raftlens_graph::{DrawOptions, Format, Options, draw};
 use raftlens_record::model::internal::assemble::Assembly;
 use raftlens_record::model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::{CallList, StoredChart, call_list, changes};
 

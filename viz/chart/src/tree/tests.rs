@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use raftlens_graph::FlowGraph;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use tracing::{Span, info_span};
 
 use crate::options::{Options, Use, keeping_all};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::miner::is_no_chance;
 use super::{Block, BlockKind, Callee, Miner, Run};

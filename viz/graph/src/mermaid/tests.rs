@@ -1,7 +1,7 @@
 //! Tests of the Mermaid reader.
 
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 use super::error::{MAX_BYTES, MAX_DEPTH};
 use super::*;

@@ -8,7 +8,7 @@ use raftlens_graph::from_source::{
     CallKind, FlowOptions, SourceError, SourceGraph, UnresolvedReason, flow_graph,
 };
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 /// A crate of these files.
 fn read(files: &[(&str, &str)]) -> SourceGraph {

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 
 /// The seeds of target `name`, in the order of their names.
 fn seeds(name: &str) -> Vec<Vec<u8>> {

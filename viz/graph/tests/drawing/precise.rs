@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use raftlens_graph::from_source::{CorrectionCounts, ScipError, ScipIndex, SourceGraph};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 fn shop() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/precise/shop")

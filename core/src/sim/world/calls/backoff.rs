@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use rand::Rng;
+use rand::RngExt;
 use rand::rngs::SmallRng;
 
 const NS_PER_MS: u64 = 1_000_000;

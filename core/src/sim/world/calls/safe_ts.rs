@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 
-use rand::Rng;
+use rand::RngExt;
 
 use super::versions::CallVersions;
 use super::{CallEvent, spans};

@@ -147,7 +147,7 @@ let threshold_ns = threshold_ns(normal_ns); let beyond = |ns: u64| all.count_abo
 #[cfg(test)]
 mod tests {
     use rand::rngs::SmallRng;
-    use rand::{Rng as _, SeedableRng as _};
+    use rand::{RngExt as _, SeedableRng as _};
 
     use super::*;
 

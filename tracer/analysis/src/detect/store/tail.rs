@@ -166,7 +166,7 @@ fn persistent_causes(mut series: Vec<Sample>, reads: usize) -> Vec<Cause> {
 #[cfg(test)]
 mod tests {
     use rand::rngs::SmallRng;
-    use rand::{Rng as _, SeedableRng as _};
+    use rand::{RngExt as _, SeedableRng as _};
 
     use super::*;
 

@@ -19,7 +19,7 @@ use prost14::Message as _;
 use raftlens_net::internal::otlp::Backoff;
 use raftlens_net::internal::receiver::sink::{Encoding, ForwardSink as _, Request};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 

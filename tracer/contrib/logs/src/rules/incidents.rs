@@ -76,8 +76,7 @@ fn of_etcd(logs: &Logs) -> Vec<(&NodeLog, &Event, Attribution)> {
                 let again = node.find_same_event(event).filter(|_| kind == NodeEvent::LostLeader);
                 let whole = Event { end_ns: again.unwrap_or(event).end_ns, ..event.clone() };
                 let mut request = stand_in(&node.name, &node.store, kind.into(), &whole);
-                request.facts.version =
-                    Some(node.version().into()).filter(|_| !node.version().is_empty());
+                request.facts.version = (!node.version().is_empty()).then(|| node.version().into());
                 found.push((node, event, request));
             }
         }

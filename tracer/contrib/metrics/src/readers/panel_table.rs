@@ -8,7 +8,7 @@ use raftlens_vendors::generic::ColumnFormats;
 
 use crate::readers::{Row, Samples, is_value};
 
-const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
+const SEPARATORS: [u8; 3] = *b",;\t";
 /// The header is among this many lines; a title or the line `sep=;` may be above it.
 const HEADER_LINES: usize = 5;
 /// A column with one of these words is a field of spans.

@@ -9,7 +9,7 @@ use raftlens_analysis::{Analysis, Moment, Options};
 use raftlens_test_support::etcd_metrics::{Event, Fault, Recording, START_S};
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::time_series::{SECOND_NS, analyzed, analyzed_with, findings};
 

@@ -7,7 +7,7 @@ use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{Link, Span, TraceSet};
 use raftlens_services::single::time_reasons;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::defects::{Spec, trace};
 

@@ -8,7 +8,7 @@ use raftlens_model::SpanKind::{Client, Consumer, Internal, Producer, Server};
 use raftlens_model::{Attribute, Span, Status, TraceSet, Value};
 use raftlens_test_support::untidy;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::defects::{Spec, trace};
 

@@ -193,7 +193,7 @@ shop,0a,02,01,2026-09-21 14:13:20.001,2026-09-21 14:13:20.003,ask,200
         assert!(matches!(cart.status, Status::Error(_)), "{name}");
         assert!(!matches!(ask.status, Status::Error(_)), "{name}");
         let is_told = name == "Lightstep" || name == "a table of requests";
-        assert_eq!(service(&traces, cart), Some("shop").filter(|_| is_told), "{name}");
+        assert_eq!(service(&traces, cart), is_told.then_some("shop"), "{name}");
     }
 }
 

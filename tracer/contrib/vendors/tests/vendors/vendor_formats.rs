@@ -27,7 +27,7 @@ fn read_parent_and_child(name: &str, text: &str) -> (ReadReport, Span, Span) {
     let service = report.traces.resources[outer.resource as usize].service_name();
     assert_eq!(
         service,
-        Some("shop").filter(|_| !["sentry-transaction", "langsmith-runs"].contains(&name)),
+        (!["sentry-transaction", "langsmith-runs"].contains(&name)).then_some("shop"),
         "{name}"
     );
     (report, outer, inner)

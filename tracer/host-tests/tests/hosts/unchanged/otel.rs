@@ -2,7 +2,7 @@
 
 use std::sync::Mutex;
 
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use tracing::Span;
 use tracing_subscriber::{Layer, Registry};

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 use tracing::field::Empty;
 use tracing::{

@@ -15,7 +15,7 @@ use raft::storage::MemStorage;
 use raftlens_record::model::TraceSet;
 use raftlens_record::recorder::FlightRecorder;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 use tracing::Dispatch;
 
 use super::RawNode;

@@ -109,5 +109,5 @@ impl Backlog {
 /// Saturates, since another thread of a forked child may end a trace while the backlog is cleared.
 fn subtract(count: &AtomicU64, amount: u64) {
     let rest = |count: u64| Some(count.saturating_sub(amount));
-    let _ = count.fetch_update(Ordering::Relaxed, Ordering::Relaxed, rest);
+    let _ = count.try_update(Ordering::Relaxed, Ordering::Relaxed, rest);
 }

@@ -104,7 +104,7 @@ impl DumpRequest {
         let now = timer.clock.now();
         let next = now.saturating_add(timer.scale().ticks(self.min_interval));
         let advance = |not_before| (now >= not_before).then_some(next);
-        self.not_before.fetch_update(Ordering::AcqRel, Ordering::Acquire, advance).is_ok()
+        self.not_before.try_update(Ordering::AcqRel, Ordering::Acquire, advance).is_ok()
             && self.is_requested.swap(false, Ordering::AcqRel)
     }
 

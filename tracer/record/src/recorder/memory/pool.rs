@@ -109,7 +109,7 @@ impl Pool {
     #[cold]
     fn issue(&self) -> Option<u32> {
         let next = |issued: usize| (issued < self.len()).then_some(issued + 1);
-        let number = self.issued.fetch_update(Ordering::Relaxed, Ordering::Relaxed, next).ok()?;
+        let number = self.issued.try_update(Ordering::Relaxed, Ordering::Relaxed, next).ok()?;
         Some(number as u32)
     }
 

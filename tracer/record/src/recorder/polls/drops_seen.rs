@@ -45,6 +45,6 @@ impl DropsSeen {
             _ if was_entered_twice => Some(MAX_SCORE.min(score + RACE_SCORE)),
             _ => score.checked_sub(1),
         };
-        let _ = self.0.at(callsite).fetch_update(Ordering::Relaxed, Ordering::Relaxed, next);
+        let _ = self.0.at(callsite).try_update(Ordering::Relaxed, Ordering::Relaxed, next);
     }
 }

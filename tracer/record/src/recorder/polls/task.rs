@@ -16,11 +16,10 @@ pub(super) fn current() -> u64 {
 
 /// Whether this thread runs futures. That of `block_on` does so without a task.
 pub(super) fn is_in_runtime() -> bool {
-    #[cfg(feature = "tokio")]
-    if tokio::runtime::Handle::try_current().is_ok() {
-        return true;
+    cfg_select! {
+        feature = "tokio" => tokio::runtime::Handle::try_current().is_ok(),
+        _ => false,
     }
-    false
 }
 
 /// Takes the number out of a task ID, which has no accessor but hashes only that.

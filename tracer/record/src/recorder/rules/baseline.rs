@@ -43,7 +43,7 @@ impl RootSampler {
         }
 
         let take = |left: u32| left.checked_sub(1);
-        rate.samples_left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_ok()
+        rate.samples_left.try_update(Ordering::Relaxed, Ordering::Relaxed, take).is_ok()
     }
 
     /// Adapts to a callsite that had `spans` in the time `elapsed`.

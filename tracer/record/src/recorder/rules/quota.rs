@@ -63,7 +63,7 @@ impl Quotas {
             let new = (elapsed.as_secs_f64() * capacity as f64) as i64;
             let add = |tokens: i64| Some((tokens.max(0) + new).min(capacity));
             // Cannot fail: the closure always returns `Some`.
-            let _ = quota.tokens.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add);
+            let _ = quota.tokens.try_update(Ordering::Relaxed, Ordering::Relaxed, add);
         }
     }
 

@@ -118,7 +118,7 @@ impl Siblings<'_> {
             (numbered(self.name(outer)), numbered(self.name(id)))
             && outer == own
         {
-            return Some(pattern).filter(|_| !self.is_named[id]);
+            return (!self.is_named[id]).then_some(pattern);
         }
 
         let rest = self.name(id).strip_prefix(self.name(outer))?;

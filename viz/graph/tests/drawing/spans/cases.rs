@@ -7,7 +7,7 @@ use raftlens_graph::{FlowGraph, Format, Options};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::columns::check_columns;
 use super::facts::{chart, set, text, titles};

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use raftlens_graph::FlowGraph;
 use raftlens_model::TraceSet;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::columns::check_columns;
 use super::facts::chart;

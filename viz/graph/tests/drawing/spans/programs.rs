@@ -7,7 +7,7 @@ use raftlens_graph::internal::{Size, draw_with_geometry, layout_violations, size
 use raftlens_graph::{DrawOptions, EdgeKind, FlowEdge, FlowGraph, NodeId};
 use raftlens_model::{Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 /// Few functions, so that they have several callers and call themselves.
 const FUNCTIONS: [&str; 9] =

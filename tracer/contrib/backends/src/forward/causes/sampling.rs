@@ -207,7 +207,7 @@ fn with_threshold(trace_state: &str, threshold: u64, randomness: Option<u64>) ->
 mod tests {
     use opentelemetry_proto::tonic::trace::v1::{ResourceSpans, ScopeSpans, Span};
     use rand::rngs::SmallRng;
-    use rand::{Rng as _, SeedableRng as _};
+    use rand::{RngExt as _, SeedableRng as _};
 
     use super::super::analysis::Classified;
     use super::*;

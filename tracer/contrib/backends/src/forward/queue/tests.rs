@@ -1,7 +1,6 @@
 //! Tests of ordered, exactly-once reading, including after a kill, a full disk and corruption.
 
 use std::fs::{self, OpenOptions};
-use std::io::Write as _;
 
 use raftlens_net::internal::receiver::sink::Encoding;
 

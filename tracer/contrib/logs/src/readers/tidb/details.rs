@@ -18,7 +18,7 @@ pub(super) fn each_nested<'a>(text: &'a str, mut take: impl FnMut(&[&'a str], &'
     let between = |from: usize, to: usize| text.get(from..to).unwrap_or_default().trim_ascii();
 
     // The last value ends with the text, unless that was cut off inside of a group.
-    for (at, sign) in text.bytes().chain([b',']).enumerate() {
+    for (at, sign) in text.bytes().chain(*b",").enumerate() {
         match sign {
             // The address of a store has a colon, too.
             b':' if name.is_empty() => {

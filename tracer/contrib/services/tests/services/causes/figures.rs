@@ -1,6 +1,6 @@
 //! The unit that a finding names, and the figures that it gives.
 
-use raftlens_analysis::{Novelty, ReasonKind};
+use raftlens_analysis::Novelty;
 use raftlens_model::{SpanKind, Status};
 
 use super::Run;

@@ -13,7 +13,7 @@ use raftlens_model::{
 };
 use raftlens_services::single::time_reasons;
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use crate::analyzed::analyzed;
 use crate::compared::{compared, first_sentence};

@@ -8,7 +8,7 @@ use raftlens_model::{
 };
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::storage::Storage;
 

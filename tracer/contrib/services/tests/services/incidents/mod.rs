@@ -11,9 +11,7 @@ mod storage;
 
 use std::collections::BTreeMap;
 
-use raftlens_analysis::{
-    Analysis, ComponentPart, Confidence, Finding, Novelty, Pattern, ReasonKind, Test,
-};
+use raftlens_analysis::{Analysis, ComponentPart, Confidence, Finding, Novelty, Pattern, Test};
 
 use crate::analyzed::analyzed;
 use crate::compared::compared;

@@ -4,7 +4,7 @@
 
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, Value};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::generator::{Fault, Recording, log_uniform};
 

@@ -80,7 +80,7 @@ impl RunningTree {
         self.tree.dropped.add(Dropped { entries: 0, traces });
         let sample =
             ContextSample { requests: self.root_count, spans: self.span_count, unrecorded };
-        self.tree.sample = Some(sample).filter(|_| unrecorded.requests + unrecorded.subtrees > 0);
+        self.tree.sample = (unrecorded.requests + unrecorded.subtrees > 0).then_some(sample);
 
         if self.tree.feed == Feed::Whole {
             let traces =

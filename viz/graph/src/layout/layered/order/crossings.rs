@@ -226,7 +226,7 @@ impl CrossingCounter {
                 let mut at = *b as usize + 1;
                 while at < self.tree.len() {
                     self.tree[at] += 1;
-                    at += at & at.wrapping_neg();
+                    at += at.isolate_lowest_one();
                 }
                 counted += 1;
             }

@@ -198,7 +198,7 @@ impl Framer<'_> {
         let caller = steps.calls[self.body.calls[0]].caller;
         let is_exact = self.body.detail == RunDetail::Whole
             && caller.is_some_and(|caller| !steps.steps[caller].figures.lacks_callees);
-        let count = |block: &Block| Some(block.count).filter(|_| is_exact);
+        let count = |block: &Block| is_exact.then_some(block.count);
 
         let mut items = self.items(round, Whole { count: count(round), is_loop: true });
         let mut later = between

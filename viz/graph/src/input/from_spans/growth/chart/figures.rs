@@ -149,7 +149,7 @@ impl ChartBuilder<'_> {
 
         let unit = if self.has_counted_frame { "its caller or its frame" } else { "its caller" };
         let counts = format!("{subject} without a count runs once per call of {unit}");
-        let counts = Some(&*counts).filter(|_| !self.growth.edits.omits_counts);
+        let counts = (!self.growth.edits.omits_counts).then_some(&*counts);
         Vec::from_iter(times.into_iter().chain(counts)).join(". ")
     }
 

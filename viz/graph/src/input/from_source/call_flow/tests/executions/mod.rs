@@ -7,7 +7,7 @@ mod reader;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::*;
 use programs::{Execution, FUNCTIONS, Inputs, Program, Treatment};

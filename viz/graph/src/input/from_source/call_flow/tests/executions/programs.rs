@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rand::Rng as _;
+use rand::RngExt as _;
 use rand::rngs::SmallRng;
 
 /// The functions `f0` to `f4` have bodies, and each calls only later ones; the rest are leaves.

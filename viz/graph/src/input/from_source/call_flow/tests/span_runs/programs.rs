@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use raftlens_model::conventions::QUEUE;
 use raftlens_model::{Attribute, Value};
 use rand::rngs::SmallRng;
-use rand::{Rng as _, SeedableRng as _};
+use rand::{RngExt as _, SeedableRng as _};
 
 use super::super::of_spans::Run;
 
