@@ -187,9 +187,7 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
 
     /// Draws a bar under `parent`. Returns `None` if it is shorter than the viewer's resolution.
     ///
-    /// Set `is_before` if another bar starts where this one ends. It then ends 1 µs earlier,
-    /// because Jaeger's critical path skips a span that ends in the microsecond in which its
-    /// successor starts.
+    /// Set `is_before` if another bar starts where this one ends. It then ends a [gap](Self::gap_ns) earlier.
     pub(super) fn draw(
         &mut self,
         parent: SpanId,
@@ -203,7 +201,7 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
             );
         }
 
-        let gap_ns = if is_before { US } else { 0 };
+        let gap_ns = if is_before { self.gap_ns() } else { 0 };
         let to_ns = bar.to_ns.saturating_sub(gap_ns);
         if floor_to_us(to_ns) <= floor_to_us(bar.from_ns) {
             return None;
@@ -221,6 +219,12 @@ impl<'a, 'b> TraceBuilder<'a, 'b> {
     /// Whether a trace viewer shows the request. That compares two requests by the names of their bars.
     pub(super) fn is_for_viewer(&self) -> bool {
         self.services.audience == Audience::Viewer
+    }
+
+    /// Returns the time between two successive bars, in nanoseconds. Jaeger's critical path skips a span that
+    /// ends in the microsecond in which its successor starts. Our own outputs have the true times.
+    pub(super) fn gap_ns(&self) -> u64 {
+        if self.is_for_viewer() { US } else { 0 }
     }
 
     pub(super) fn is_for_lifelines(&self) -> bool {

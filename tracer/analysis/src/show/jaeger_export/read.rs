@@ -110,7 +110,7 @@ pub(super) fn draw(
     request: &Request,
 ) {
     let (root, store) = (builder.root(), read.facts.store);
-    let whole = (read.start_ns, read.end_ns());
+    let (whole, gap_ns) = ((read.start_ns, read.end_ns()), builder.gap_ns());
 
     // The stages are those of the first attempt, and the waits may be those of a later one.
     let is_later = matches!(read.shares[..], [first, _, ..] if first.state == WaitState::Backoff);
@@ -140,8 +140,9 @@ pub(super) fn draw(
         let from = row.start_ns().clamp(whole.0, whole.1);
         // Jaeger lists spans that start together in any order, so a stage that starts with the next
         // wait takes the free microsecond before it.
-        let just_before = from.saturating_sub(US).max(whole.0);
-        let end_of = |share: &Share| end_before(share.to_ns, at + 1 < rows.len());
+        let just_before = from.saturating_sub(gap_ns).max(whole.0);
+        let end_gap_ns = if at + 1 < rows.len() { gap_ns } else { 0 };
+        let end_of = |share: &Share| share.to_ns.saturating_sub(end_gap_ns);
         let nested = nested_in(Some(at));
         for (_, check) in checks.extract_if(.., |(at_ns, _)| *at_ns <= from) {
             builder.draw_stage(root, check);
@@ -162,7 +163,7 @@ pub(super) fn draw(
             Row::Stage { span, shares } => {
                 let within = match shares.iter().map(end_of).max() {
                     Some(to) => (from, to),
-                    None => (just_before, span.end_ns.min(whole.1).saturating_sub(US)),
+                    None => (just_before, span.end_ns.min(whole.1).saturating_sub(gap_ns)),
                 };
                 draw_stage(builder, read, (span, &nested), (shares, within), request);
             }
@@ -172,11 +173,6 @@ pub(super) fn draw(
         builder.draw_stage(root, check);
     }
     builder.drop_shortest_details();
-}
-
-/// Returns the end of a bar, 1 µs early if it has a successor; see [`TraceBuilder::draw`].
-fn end_before(end_ns: u64, has_successor: bool) -> u64 {
-    if has_successor { end_ns.saturating_sub(US) } else { end_ns }
 }
 
 /// Draws a stage, with its nested stages and its engine calls as children.

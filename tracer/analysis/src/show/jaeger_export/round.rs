@@ -210,7 +210,7 @@ impl RoundTrip<'_, '_, '_> {
         }
 
         if let Some(drawn) = self.builder.draw(self.under, bar, !is_last) {
-            let end = if is_last { to_ns } else { to_ns.saturating_sub(US) };
+            let end = if is_last { to_ns } else { to_ns.saturating_sub(self.builder.gap_ns()) };
             draw_mailbox_wait(self.builder, drawn, held.as_ref(), (self.now, end));
         }
         self.now = to_ns;

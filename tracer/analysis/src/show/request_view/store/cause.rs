@@ -207,9 +207,9 @@ fn thread_label(bar: &StoreBar, cause: Cause) -> Option<Label> {
     let BarKind::Thread { activity, region } = bar.kind else { return None };
     let detail = match (cause, activity) {
         // The store measured the sum of the fsyncs during the wait, and not each of them.
-        (Cause::DiskSync, ThreadActivity::Disk) => Some("in total during the wait".to_owned()),
+        (Cause::DiskSync, ThreadActivity::Disk) => Some("in total".to_owned()),
         (Cause::PollerBusy | Cause::QuorumVoter, ThreadActivity::Poller) => {
-            region.map(|region| format!("most with region {region}"))
+            region.map(|region| format!("mostly region {region}"))
         }
         (Cause::RuntimeStall | Cause::QuorumVoter, ThreadActivity::Nobody) => None,
         _ => return None,

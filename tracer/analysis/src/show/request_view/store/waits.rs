@@ -9,7 +9,7 @@ use super::callers::Callers;
 use crate::attribution::raft::attribution::Attribution;
 use crate::show::jaeger_export::{AckOrder, BarKind};
 use crate::show::request_view::wording::timed;
-use crate::show::request_view::{ActivationKind, Emphasis, LABEL_DIVISOR, Label};
+use crate::show::request_view::{ActivationKind, LABEL_DIVISOR, Label};
 use crate::show::waits::waits;
 use crate::stats::periods::{length, merge};
 
@@ -144,14 +144,10 @@ fn activate(
         _ => timed(&bar.name, &bar.time_ns).with(detail(stores.read, bar.kind)),
     };
 
-    let is_context = is_of_other_voter(stores, bar);
     let at = stores.view.activations.len();
     stores.waits.extend(wait_state(bar).map(|state| (state, at)));
     let activation = stores.view.activate(lifeline, bar.time_ns.clone(), kind);
     (activation.label, activation.is_inferred) = (label, bar.kind == BarKind::NoAck);
-    if is_context {
-        activation.emphasis = Emphasis::Context;
-    }
     Some(at)
 }
 
@@ -179,8 +175,8 @@ fn activation_kind(stores: &Stores<'_>, bar: &StoreBar) -> Option<ActivationKind
         BarKind::Stage => ActivationKind::Work,
         _ if length(&bar.time_ns) == 0 => return None,
         BarKind::Ack(_) | BarKind::Thread { .. } => return None,
-        // The late start of the ack's arrow shows this.
-        BarKind::AtSender if is_of_other_voter(stores, bar) => return None,
+        // The gap between the two arrows shows this.
+        BarKind::AtSender | BarKind::InMailbox if is_of_other_voter(stores, bar) => return None,
         BarKind::NoAck | BarKind::AtSender => ActivationKind::Wait,
         BarKind::InMailbox => ActivationKind::Queued,
         BarKind::Interval(State::AskLeader | State::LeaderAnswer) => return None,
