@@ -132,6 +132,21 @@ fn a_subquery_counts_and_a_fast_plan_has_no_cause() {
 }
 
 #[test]
+fn a_write_that_failed_without_logged_requests_did_not_compute() {
+    // Its only operator is `Insert_1`, with `time:30s, loops:1`.
+    const PLAN: &str = "L7gwCTI3XzEJMAkwCU4vQQkwCXRpbWU6MzBzLCBsb29wczoxCTEgQnl0ZXMJTi9BCg==";
+    let statement = |has_succeeded: bool| {
+        format!(
+            "# Time: 2026-03-04T10:00:30Z\n# Query_time: 30\n# Succ: {has_succeeded}\n\
+             # Plan: tidb_decode_plan('{PLAN}')\ninsert into hives values (1);\n"
+        )
+    };
+
+    assert_eq!(first_finding(&statement(true)), "computing: slow plan operator Insert_1");
+    assert!(!first_finding(&statement(false)).contains("computing"));
+}
+
+#[test]
 fn few_samples_near_a_limit_are_no_slow_disk() {
     let dump = |near: u32| {
         let buckets = [("0.008", 60 - near), ("0.016", 60), ("+Inf", 60)];

@@ -112,6 +112,11 @@ pub(super) fn step_name(step: &str) -> String {
     if reason.is_empty() { name.to_owned() } else { format!("{name} ({reason})") }
 }
 
+/// Whether a plan operator of TiDB, such as `Insert_1`, writes rows.
+fn is_write(operator: &str) -> bool {
+    ["Insert", "Update", "Delete"].iter().any(|name| operator.starts_with(name))
+}
+
 impl Case<'_> {
     /// Returns the name of the store that the request waited for.
     fn store(&self) -> String {
@@ -256,6 +261,10 @@ impl Case<'_> {
             StoreStep::Backoff => self.backoff(reason),
             StoreStep::Retry => {
                 self.measured(Cause::WriteConflict, "retried after a write conflict")
+            }
+            // The time of a write operator includes its requests, which a failed statement may not log.
+            StoreStep::Operator if self.request.facts.error.is_some() && is_write(reason) => {
+                Diagnosis::not_shown(Cause::Unknown, &format!("the statement failed in {reason}"))
             }
             StoreStep::Operator => {
                 self.measured(Cause::Computing, format!("slow plan operator {reason}"))
