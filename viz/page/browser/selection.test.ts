@@ -294,3 +294,35 @@ test("a message says what is wrong, and a dot opens after a drag", async () => {
   await page.keyboard.press("1");
   await page.waitForSelector("[role=alert]", { state: "detached" });
 });
+
+test("a node or a finding replaces the selection, so it selects its whole count", async () => {
+  const { url } = await serve(seed(7));
+  const { page } = await visit(`${url}#tab=flow&find=slow`);
+  const node = page.locator(".box.hit").first();
+  const count = number((await node.locator("title").textContent())?.split(": ").pop() ?? "");
+  await node.dispatchEvent("click");
+  await page.waitForSelector(".box.hit[aria-pressed=true]");
+  assert.equal(await selected(page), count);
+
+  await page.locator(".answers li > button").first().click();
+  await page.waitForFunction(() => location.hash.includes("answer="));
+  assert.doesNotMatch(page.url(), /step=|find=/);
+});
+
+test("a request that took no time has a cell of the heatmap", async () => {
+  const { url } = await serve(seed(7));
+  const { page } = await visit(`${url}#tab=requests`);
+  const plot = await page.locator(".heatmap .u-over").boundingBox();
+  assert.ok(plot);
+
+  // In simulated time, a lease read takes none.
+  const readouts: string[] = [];
+  for (let x = 0; x < plot.width; x += 20) {
+    await page.mouse.move(plot.x + x, plot.y + plot.height - 1);
+    readouts.push(await page.locator(".heatmap .readout").innerText());
+  }
+  assert.ok(
+    readouts.some((words) => /\b0 ns/.test(words)),
+    readouts.join("|"),
+  );
+});

@@ -1,6 +1,7 @@
 /** A line that selects requests; pressed once more, it lets them go. */
 
 import type { ComponentChildren } from "preact";
+import { EVERYTHING } from "./address.ts";
 import type { Store } from "./store.ts";
 
 export function Choice({
@@ -21,7 +22,8 @@ export function Choice({
   isChosen?: boolean;
 }) {
   const choose = () => {
-    store.select({ [by]: isChosen ? "" : value });
+    // Its count is of all requests, so it replaces the selection.
+    store.select(isChosen ? { [by]: "" } : { ...EVERYTHING, [by]: value });
     if (!isChosen) showPicture();
   };
   return (

@@ -74,8 +74,9 @@ export function contrast(
   for (const candidate of found) {
     if (known.includes(candidate.condition)) continue;
     const same = told.find((it) => overlap(it, candidate, rows) >= SAME);
-    if (!same) told.push(candidate);
-    else if (same.key !== candidate.key && same.along.length < 3 && isAsRare(candidate, same)) {
+    // A value that far more of the other requests have is another fact about the same rows.
+    if (!same || (same.key !== candidate.key && !isAsRare(candidate, same))) told.push(candidate);
+    else if (same.key !== candidate.key && same.along.length < 3) {
       same.along.push(`${candidate.key} ${candidate.value}`);
     }
     if (told.length >= MAX_LINES) break;

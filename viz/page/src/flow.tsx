@@ -1,6 +1,7 @@
 /** The call flow of `raftlens draw`, with zoom and search. A click on a node selects its requests. */
 
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { EVERYTHING } from "./address.ts";
 import type { Chart, ChartBox } from "./data.ts";
 import { dataUrl } from "./picture.tsx";
 import type { Store } from "./store.ts";
@@ -22,7 +23,10 @@ export function Flow({ store }: { store: Store }) {
   return (
     <section class="flow" aria-label="Call flow">
       <div class="tools">
-        <span class="detail">All requests. Click a node to select those that passed it.</span>
+        <span class="detail">
+          All requests and the first finding, whatever is selected. Click a node to select the
+          requests that passed it.
+        </span>
         <input
           type="search"
           placeholder="Find in the chart"
@@ -59,7 +63,8 @@ export function Flow({ store }: { store: Store }) {
 /** Expands a collapsed group, or selects the requests that a node counts. */
 function choose(store: Store, { folded, identity }: ChartBox) {
   if (folded > 0) return expand(store, identity);
-  store.select({ step: store.view.selection.step === identity ? "" : identity });
+  const isChosen = store.view.selection.step === identity;
+  store.select(isChosen ? { step: "" } : { ...EVERYTHING, step: identity });
 }
 
 /** Another chart has other nodes. */

@@ -33,10 +33,9 @@ export function Headline({ store, data }: { store: Store; data: Overview }) {
   const isBrief = store.view.request !== "";
   const { selection } = store.view;
   const selected = store.rows().rows;
-  const part =
-    isEverything(selection) || selection.answer
-      ? []
-      : [`${count(findingOf(data, selected)[1])} of the ${count(selected.length)} selected`];
+  const part = isEverything({ ...selection, answer: "" })
+    ? []
+    : [`${count(findingOf(data, selected)[1])} of the ${count(selected.length)} selected`];
 
   return (
     <section class="headline" aria-label="Main finding">

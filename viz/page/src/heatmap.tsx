@@ -317,9 +317,10 @@ class HeatPlot {
     const { x, y } = this.plot.scales;
     const [from, to] = [x?.min ?? 0, x?.max ?? 1];
     const [least, most] = [Math.log(y?.min ?? 1), Math.log(y?.max ?? 2)];
+    // The scale is logarithmic, so a request that took no time stands in the lowest row.
     return (at_ns, took_ns) => [
       ((this.base_ms + at_ns / 1e6 - from) / (to - from)) * width,
-      (1 - (Math.log(Math.max(took_ns, 1)) - least) / (most - least)) * height,
+      Math.min((1 - (Math.log(took_ns) - least) / (most - least)) * height, height - 1),
     ];
   }
 
@@ -425,7 +426,9 @@ class HeatPlot {
     const took: Range | null = isWhole(height, over.clientHeight)
       ? null
       : [
-          Math.floor(this.plot.posToVal(top + height, "y")),
+          isWhole(top + height, over.clientHeight)
+            ? 0
+            : Math.floor(this.plot.posToVal(top + height, "y")),
           Math.ceil(this.plot.posToVal(top, "y")),
         ];
     this.store.select({ time, took });

@@ -37,6 +37,18 @@ test("what slow requests share is told with counts, and what goes along with it 
   assert.deepEqual(more, []);
 });
 
+test("a value that many other requests have too is a line of its own", () => {
+  const hasFailed = (row: number) => row % 30 === 0;
+  const { data, slow, rest } = requests(1200, hasFailed, (row) => ({
+    took: 1,
+    attributes: { status: hasFailed(row) ? "502" : "200", region: row % 3 === 0 ? "ap" : "eu" },
+  }));
+  assert.deepEqual(
+    contrast(data, slow, rest).map((it) => it.condition),
+    ["status=502", "region=ap"],
+  );
+});
+
 test("ranges of numbers are told", () => {
   const random = chance(7);
   const isSlow = (row: number) => row % 10 === 0;
