@@ -11,6 +11,7 @@ use raftlens_tracer::format::Format;
 use raftlens_tracer::internal::format;
 use raftlens_tracer::model::Status;
 
+use crate::program;
 use crate::shared_run::demo;
 
 /// Returns the command with its own temporary directory.
@@ -88,6 +89,18 @@ fn demo_writes_charts_and_traces_and_cleans_up() {
     let command = index.split("raftlens explain ").last().unwrap();
     let id = command.split(' ').nth(1).unwrap();
     assert!(fs::read_to_string(out.join("slow_reads.jaeger.json")).unwrap().contains(id), "{id}");
+
+    // The picture comes first, and the commands need only the demo's directory.
+    assert!(opening.find("<svg") < opening.find("<aside>"));
+    let commands = index.split("<pre>raftlens ").skip(1).filter_map(|rest| rest.split('<').next());
+    let with_files = Vec::from_iter(commands.filter_map(|line| line.split_once(" -o ")));
+    assert_eq!(with_files.len(), 2);
+    for (line, _) in with_files {
+        assert!(
+            program::stdout_of_line(&out, &format!("{line} -f svg")).contains("<svg"),
+            "{line}"
+        );
+    }
 
     // One request is addressed to a store that does not exist.
     let recorded =

@@ -1,7 +1,5 @@
 //! The demo's start page. It opens with one incident, and then has the three uses and the other faults.
 
-use std::path::Path;
-
 use raftlens_tracer::analysis::{Analysis, Population, Request};
 use raftlens_tracer::internal::analysis::spans::wait_label;
 use raftlens_tracer::internal::show::document::figures::{count, duration};
@@ -13,7 +11,6 @@ use super::faults::{self, Fault, Found};
 use super::incident::Incident;
 use super::jaeger_rows;
 use super::results::TRACES;
-use crate::output::input_names::to_paste;
 
 /// The page, with a comment for each part that depends on the run.
 const PAGE: &str = include_str!("index.html");
@@ -34,8 +31,6 @@ pub(super) struct Index<'a> {
     /// The SVG of the incident's map, or else of all reads.
     pub(super) map: &'a str,
     pub(super) has_diagram: bool,
-    /// The directory of the demo's files.
-    pub(super) out: &'a Path,
 }
 
 impl Index<'_> {
@@ -44,7 +39,6 @@ impl Index<'_> {
     /// The script of a chart would take the wheel for zooming, and an image runs none. The map has links,
     /// so it is inline SVG without a script.
     pub(super) fn html(&self) -> String {
-        let traces = to_paste(&[self.out.join(TRACES).display().to_string()]);
         let read = self.incident.map(|incident| incident.read.trace_id);
         let id = read.map(|id| format!(" {id}")).unwrap_or_default();
         let spans = read.map(|id| jaeger_rows::table(&self.view.traces, id));
@@ -54,14 +48,14 @@ impl Index<'_> {
             ("run", self.run()),
             ("finding", self.finding()),
             ("map", map.to_owned()),
-            ("draw command", command(&format!("draw {traces} --source core/src -o flow.svg"))),
+            ("draw command", command(&format!("draw {TRACES} -o flow.svg"))),
             ("spans", spans.unwrap_or_default()),
             (
                 "convert command",
-                command(&format!("convert {traces} --jaeger http://localhost:4318")),
+                command(&format!("convert {TRACES} --jaeger http://localhost:4318")),
             ),
             ("slow read", if self.has_diagram { SLOW_READ.to_owned() } else { String::new() }),
-            ("explain command", command(&format!("explain {traces}{id} -o read.svg"))),
+            ("explain command", command(&format!("explain {TRACES}{id} -o read.svg"))),
             ("what if", self.what_if.clone()),
             ("faults", self.faults()),
         ];

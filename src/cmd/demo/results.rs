@@ -66,7 +66,7 @@ pub(crate) fn write(
     #[cfg(not(feature = "sim"))]
     let what_if = String::new();
     let index =
-        Index { analysis: &analysis, view, faults, incident, what_if, map: &map, has_diagram, out };
+        Index { analysis: &analysis, view, faults, incident, what_if, map: &map, has_diagram };
     output::file::write(&out.join(INDEX), index.html())?;
     if let Some(diagram) = diagram {
         let path = out.join(SLOW_READ);
