@@ -1,7 +1,7 @@
 # A service, raftlens behind it, and Jaeger: docker compose -f examples/forward/compose.yaml up
 #
 # http://localhost:8080 orders cars; http://localhost:16686 shows why some orders are slow: search the
-# service "frontend" for the tag raftlens.verdict=slow. See docs/forward.md.
+# service "frontend" for the tag raftlens.verdict=slow. See docs/backends.md.
 name: raftlens-forward
 
 services:

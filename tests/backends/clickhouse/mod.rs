@@ -146,5 +146,5 @@ fn users_with_few_rights_are_served_and_passwords_are_never_said() {
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success() && said.contains("cannot set query limits"), "{said}");
     assert!(String::from_utf8_lossy(&output.stdout).contains("hall=opera"));
-    assert!(Path::new("docs/databases.md").exists());
+    assert!(Path::new("docs/backends.md").exists());
 }

@@ -88,7 +88,7 @@ mod tests {
     fn the_glossary_of_the_manual_has_the_tooltip_of_every_box() {
         let page = |name| format!("{}/../docs/{name}.md", env!("CARGO_MANIFEST_DIR"));
         let manual =
-            ["map", "tidb"].map(|name| std::fs::read_to_string(page(name)).unwrap()).concat();
+            ["map", "logs"].map(|name| std::fs::read_to_string(page(name)).unwrap()).concat();
 
         for meaning in (0..Stop::COUNT).map(|index| Stop::at(index).meaning()).chain([EXIT]) {
             assert!(manual.contains(&format!(" | {meaning} |")), "{meaning}");
