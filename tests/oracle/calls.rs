@@ -278,7 +278,7 @@ fn the_three_mechanisms_agree_with_the_simulator_long_test() {
 #[test]
 #[ignore = "long: seconds of CPU time without optimization"]
 fn each_symptom_in_the_manual_gets_its_cause_long_test() {
-    let page = include_str!("../../docs/tikv.md");
+    let page = include_str!("../../docs/scripts.md");
     let between = |from, to| page.split_once(from).unwrap().1.split_once(to).unwrap().0;
     let (start, table) = (between("```text\n", "```"), between("<!-- symptoms -->\n", "<!--"));
 

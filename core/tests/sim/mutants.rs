@@ -1,7 +1,7 @@
 //! Mutation testing of the safety rules: each is disabled in turn, and random search must detect
 //! that. The search starts from seeds alone, never from a scenario.
 //!
-//! `UPDATE_GOLDENFILES=1` writes the first failing seed of each rule into docs/simulation.md, and
+//! `UPDATE_GOLDENFILES=1` writes the first failing seed of each rule into `mutants.md`, and
 //! `MUTANTS_FIRST` selects other seeds.
 
 use std::io::Write as _;
@@ -128,7 +128,7 @@ fn the_search_finds_no_redundant_rule() {
 fn write_table(table: &str) {
     const BEGIN: &str = "<!-- rules -->\n";
     const END: &str = "<!-- end of rules -->";
-    let path = crate_folder().join("../docs/simulation.md");
+    let path = crate_folder().join("tests/sim/mutants.md");
     let text = std::fs::read_to_string(&path).expect("the page");
 
     let (before, rest) = text.split_once(BEGIN).expect("where the table begins");
