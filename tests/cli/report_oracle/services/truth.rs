@@ -1,4 +1,4 @@
-//! Computes the figures of a report from the generated requests, as docs/report-rules.md defines them.
+//! Computes the figures of a report from the generated requests, as docs/reads.md defines them.
 
 use std::collections::BTreeMap;
 

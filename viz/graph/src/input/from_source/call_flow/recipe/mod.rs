@@ -32,7 +32,7 @@ const MAX_LABEL_CHARS: usize = 80;
 /// The keys that a saved recipe starts with; the others follow alphabetically.
 const FIRST_KEYS: [&str; 5] = ["source", "style", "root", "to", "show"];
 
-/// A recipe. Each key is the option of `raftlens draw` of that name; see `docs/recipe-keys.md`.
+/// A recipe. Each key is the option of `raftlens draw` of that name; see `docs/charts.md`.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(default, deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Recipe {
