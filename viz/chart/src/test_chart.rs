@@ -69,6 +69,9 @@ impl TestChart {
     /// have written. A file from version 0.1.6 on also has the undrawn calls, and those that were cancelled.
     /// If `RAFTLENS_UPDATE` is `1`, writes that file instead.
     ///
+    /// A cancellation that directly follows a poll looks like a completion. In a `select!` whose winner has no
+    /// span, that depends on the random order of its branches; `biased;` fixes the order.
+    ///
     /// # Panics
     /// If the file has other calls or cannot be read, or no span was recorded. The message says how to update it.
     #[track_caller]
