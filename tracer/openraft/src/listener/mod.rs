@@ -60,6 +60,28 @@ const STARTUP_POLLS_TO_WARN: u64 = 1200;
 /// # Ok(())
 /// # }
 /// ```
+///
+/// # Limits
+///
+/// - It raises `LevelFilter::current()` to trace, and formats node IDs and log IDs.
+/// - Its spans go to the flight recorder only, when the request ends. Each request is a trace of its own.
+/// - A group's ID is the number that ends its `cluster_name`. Otherwise groups are numbered as they start, so start
+///   them in the same order on every store. A node ID that is not a number is hashed.
+/// - openraft does not log a request's group or result, so both are inferred. Two requests that return together can
+///   be swapped. A read that is cancelled in its apply wait appears successful. So does one that meets a higher
+///   vote in 0.9, or that gets responses from only a minority in 0.10.
+///
+/// # Your own spans
+///
+/// Within your own `raft.read` or `raft.write`, the listener adds only the waits. Once a process records its own
+/// `raft.persist`, `raft.apply`, `raft.heartbeat` or `raft.stall`, the listener stops recording that span.
+///
+/// The listener's `raft.persist` lasts until the flush callback, and so includes a writer thread's queue. If you
+/// record your own and another thread flushes, drop the span on that thread after the flush. An fsync after the
+/// callback needs its own span.
+///
+/// With a `Tracer` beside the listener, leave out the tracer's `watch_runtime` and `persist_span`, and give it the
+/// listener's node and group IDs. No request is counted twice.
 #[derive(Clone)]
 pub struct Listener {
     observer: Arc<Observer>,

@@ -1,4 +1,4 @@
-//! The block of `docs/adapters.md` on openraft compiles.
+//! The block of `docs/own-store.md` on openraft compiles.
 #![allow(dead_code, reason = "only compiled")]
 
 use std::error::Error;

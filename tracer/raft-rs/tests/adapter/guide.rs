@@ -1,4 +1,4 @@
-//! Checks that each line of Rust in the guides to the adapters is also in a file that compiles: this one,
+//! Checks that each line of Rust in the guide to the adapters is also in a file that compiles: this one,
 //! one of the `cluster` examples, or the doctest of openraft's listener.
 
 use std::error::Error;
@@ -113,8 +113,7 @@ fn snippets(guide: &str) -> Vec<&str> {
 fn the_snippets_of_the_guide_compile() {
     let sources = SOURCES.map(|path| std::fs::read_to_string(path).unwrap());
     let is_compiled = |line: &&str| sources.iter().any(|source| source.contains(line));
-    let pages = ["own-store", "adapters"].map(|page| format!("../../docs/{page}.md"));
-    let guide = pages.map(|path| std::fs::read_to_string(path).unwrap()).concat();
+    let guide = std::fs::read_to_string("../../docs/own-store.md").unwrap();
     let (compiled, missing): (Vec<_>, Vec<_>) = snippets(&guide).into_iter().partition(is_compiled);
     assert_eq!(missing, [""; 0]);
     assert!(compiled.len() > 20, "only {} lines were found", compiled.len());
