@@ -28,7 +28,11 @@ fn run(script: &str, folder: &Path) {
 #[cfg(unix)]
 #[test]
 fn readme_commands_work() {
-    let scripts = scripts(include_str!("../../README.md"));
+    // The README links to the guide for an export, whose command also reads the demo's traces.
+    let guide = include_str!("../../docs/jaeger.md");
+    let (_, export) = guide.split_once("## Export for the Jaeger UI").unwrap();
+    let scripts = [scripts(include_str!("../../README.md")), scripts(export)].concat();
+
     let folder = tempfile::tempdir().unwrap();
     copy_demo_output(&folder.path().join("out"));
 
