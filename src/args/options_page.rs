@@ -29,11 +29,11 @@ const SUBCOMMANDS: [&str; 14] = [
 
 /// Phrases of the help texts, with the pages that they link to.
 const LINKS: [(&str, &str); 6] = [
-    ("ClickHouse", "databases.md#clickhouse"),
+    ("ClickHouse", "backends.md#clickhouse"),
     ("Raft convention", "spans.md"),
     ("this format", "formats.md"),
     ("TOML mapping", "mappings.md"),
-    ("REDACTED", "sharing.md"),
+    ("REDACTED", "commands.md#secrets"),
     ("sequence diagram", "pictures.md#the-sequence-diagram"),
 ];
 
