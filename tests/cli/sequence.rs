@@ -273,7 +273,7 @@ fn each_injected_fault_is_marked_legibly_long_test() {
         ("disk_sync", "fsync"),
         ("quorum_network", "in transit"),
         ("quorum_voter", "Raft thread"),
-        ("poller_busy", "Raft thread busy"),
+        ("poller_busy", "Raft thread: busy"),
         ("apply_lag_replica", "apply wait"),
         ("engine_tombstones", "tombstones"),
     ];

@@ -204,9 +204,12 @@ impl RoundTrip<'_, '_, '_> {
         let to_ns = to.clamp(self.now, until);
         let is_last = to_ns == until;
         let mut bar = BuilderBar { from_ns: self.now, to_ns, ..bar };
-        if let Some(held) = held {
-            let kind = if held.with_sender { BarKind::AtSender } else { BarKind::InMailbox };
-            bar = bar.of_kind(kind, self.now..to.max(self.now));
+        if let Some(held) = held.filter(|_| to > self.now) {
+            // The wait in a mailbox may have begun before the bar does.
+            bar = match held.with_sender {
+                true => bar.of_kind(BarKind::AtSender, self.now..to),
+                false => bar.of_kind(BarKind::InMailbox, to.saturating_sub(held.wait_ns)..to),
+            };
         }
 
         if let Some(drawn) = self.builder.draw(self.under, bar, !is_last) {
