@@ -68,25 +68,31 @@ function backlog(): string {
 }
 
 test("a finding and a step stay selected when a second batch arrives", async () => {
-  const { page, faults, endpoint } = await listen();
-  await send(endpoint, readFileSync(seed(7), "utf8"));
-  await page.waitForSelector(`.counts >> text=${slow(seed(7)).reads.toLocaleString("en")} reads`);
-  await page.click(".answers li button:has-text('disk_sync')");
-  const first = await selected(page);
-  await page.keyboard.press("2");
-  await page.click(".box:has-text('response')");
-  const served = await selected(page);
+  const choices = [
+    [".answers li button:has-text('disk_sync')", ".answers .chosen:has-text('disk_sync')"],
+    [".box:has-text('response')", ".box[aria-pressed=true]:has-text('response')"],
+  ] as const;
+  const [first, second] = [7, 8].map((it) => slow(seed(it)).reads);
 
-  await send(endpoint, readFileSync(seed(8), "utf8"));
-  const reads = slow(seed(7)).reads + slow(seed(8)).reads;
-  await page.waitForSelector(`.counts >> text=${reads.toLocaleString("en")} reads`);
-  assert.ok(first > 0 && served > 0);
-  await page.waitForFunction(
-    (least) => Number(document.querySelector(".found b")?.textContent) >= least,
-    served,
-  );
-  assert.match(await text(page, ".answers .chosen"), /^disk_sync/);
-  assert.deepEqual(faults, []);
+  for (const [choice, chosen] of choices) {
+    const { page, faults, endpoint } = await listen();
+    await send(endpoint, readFileSync(seed(7), "utf8"));
+    await page.waitForSelector(`.counts >> text=${first.toLocaleString("en")} reads`);
+    await page.click("[role=tab]:has-text('Call flow')");
+    await page.click(choice);
+    const before = await selected(page);
+
+    await send(endpoint, readFileSync(seed(8), "utf8"));
+    await page.waitForSelector(`.counts >> text=${(first + second).toLocaleString("en")} reads`);
+    assert.ok(before > 0);
+    await page.waitForFunction(
+      (least) =>
+        Number(document.querySelector(".found b")?.textContent?.replaceAll(",", "")) >= least,
+      before,
+    );
+    await page.waitForSelector(chosen);
+    assert.deepEqual(faults, []);
+  }
 });
 
 test("a period stays when earlier spans arrive, and in another time zone", async () => {
@@ -322,7 +328,7 @@ test("a request that took no time has a cell of the heatmap", async () => {
     readouts.push(await page.locator(".heatmap .readout").innerText());
   }
   assert.ok(
-    readouts.some((words) => /\b0 ns/.test(words)),
+    readouts.some((words) => /· 0 ·/.test(words)),
     readouts.join("|"),
   );
 });
