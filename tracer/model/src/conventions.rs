@@ -11,7 +11,7 @@
 //! | span or link | `raftlens.queue` | the queue that the span's work came through: `Peer.pending_reads` |
 //! | event `case` | `title`, `owner`, `from`, `flow` | a branch taken: `LeaseState::Suspect` |
 //! | event `variable` | the same | a value read or produced: `Lease::bound` |
-//! | event `struct` | the same, `fields`, `port` | a record: `fields` are its field names joined by `|`, `port` the field that the edge attaches to |
+//! | event `struct` | the same, `fields`, `port` | a record: `fields` are its field names joined by `\|`, `port` the field that the edge attaches to |
 //! | event `data` | `from` or `to` | the id of a node that the span takes a value from, or gives one to |
 //! | link | `link.kind` | the handoff: `mailbox`, `callback`, `batch`, `read_index_round`, `apply`, `message` |
 //!
