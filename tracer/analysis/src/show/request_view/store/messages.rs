@@ -131,6 +131,14 @@ fn draw_lost(stores: &mut Stores<'_>) {
         _ => ((follower, leader), "ReadIndex, never handled"),
     };
     stores.view.infer(ends, wait.start, name).kind = MessageKind::Lost;
+
+    // The read got its index in the end, by a repeated request that no span has.
+    if !stores.has_spans_of_leader()
+        && !is_given_up(read, wait.end)
+        && let Some(response) = answer_follower(stores, wait.end..wait.end)
+    {
+        response.is_inferred = true;
+    }
 }
 
 /// Draws the heartbeat or append to one voter, and its ack.
