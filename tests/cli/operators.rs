@@ -137,7 +137,8 @@ fn a_write_that_failed_without_logged_requests_did_not_compute() {
     const PLAN: &str = "L7gwCTI3XzEJMAkwCU4vQQkwCXRpbWU6MzBzLCBsb29wczoxCTEgQnl0ZXMJTi9BCg==";
     let statement = |has_succeeded: bool| {
         format!(
-            "# Time: 2026-03-04T10:00:30Z\n# Query_time: 30\n# Succ: {has_succeeded}\n\
+            "# Time: 2026-03-04T10:00:30Z\n# Txn_start_ts: 7\n# Query_time: 30\n\
+             # Succ: {has_succeeded}\n\
              # Plan: tidb_decode_plan('{PLAN}')\ninsert into hives values (1);\n"
         )
     };
