@@ -82,6 +82,7 @@ fn every_execution_is_a_path_through_the_chart_long_test() {
             let recipe = random_recipe(rng, &model);
             let chart = model.call_flow(&recipe).unwrap().graph;
             let treatment = treatment(&chart, &recipe);
+            let frames = Vec::from_iter(chart.nodes().map(|(id, _)| super::own_frames(&chart, id)));
 
             for _ in 0..EXECUTIONS_PER_CHART {
                 let inputs: Inputs =
@@ -95,7 +96,9 @@ fn every_execution_is_a_path_through_the_chart_long_test() {
                 };
                 execution.run(0);
 
-                let accepts = |calls| Reader { chart: &chart, inputs: &inputs, calls }.accepts();
+                let accepts = |calls| {
+                    Reader { chart: &chart, frames: &frames, inputs: &inputs, calls }.accepts()
+                };
                 assert!(
                     accepts(&execution.calls),
                     "seed {seed}: {:?} with {inputs:?}\n{}{recipe:?}\n{:#?}",

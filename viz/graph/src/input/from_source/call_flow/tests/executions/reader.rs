@@ -49,6 +49,8 @@ pub(super) fn children(chart: &FlowGraph, parent: NodeId) -> Vec<NodeId> {
 
 pub(super) struct Reader<'a> {
     pub(super) chart: &'a FlowGraph,
+    /// The frames of each node within its caller, the outermost first.
+    pub(super) frames: &'a [Vec<(usize, String)>],
     pub(super) inputs: &'a Inputs,
     pub(super) calls: &'a [usize],
 }
@@ -81,8 +83,7 @@ impl Reader<'_> {
         start: Positions,
         is_taken: &mut bool,
     ) -> Paths {
-        let frame =
-            |node: &NodeId| super::super::own_frames(self.chart, *node).into_iter().nth(depth);
+        let frame = |node: &NodeId| self.frames[node.index()].get(depth);
         let mut paths = Paths { next: start, ..Paths::default() };
 
         for run in nodes.chunk_by(|a, b| frame(a).is_some() && frame(a) == frame(b)) {
