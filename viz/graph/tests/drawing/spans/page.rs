@@ -76,10 +76,13 @@ fn an_indented_chart_fits_a_page_and_a_frame_holds_only_its_members_long_test() 
         let (size, placed) = (geometry.size, geometry.placed);
         assert!(size.width <= 880.0 && size.height <= 1_100.0, "seed {seed}: {size:?}");
 
-        for (frame, area) in graph.clusters().0.iter().zip(&placed.clusters) {
-            for (id, node) in graph.nodes() {
+        let (frames, innermost) = graph.clusters();
+        for (id, node) in graph.nodes() {
+            let around = std::iter::successors(innermost[id.index()], |at| frames[*at].parent);
+            let own = Vec::from_iter(around);
+            for (at, area) in placed.clusters.iter().enumerate() {
                 let is_inside = area.overlaps(&placed.boxes[id.index()], 0.0);
-                assert!(!is_inside || node.owner == frame.path, "seed {seed}: {}", node.title);
+                assert_eq!(is_inside, own.contains(&at), "seed {seed}: {}", node.title);
             }
         }
     }
