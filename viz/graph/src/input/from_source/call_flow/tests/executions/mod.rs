@@ -82,7 +82,7 @@ fn every_execution_is_a_path_through_the_chart_long_test() {
             let recipe = random_recipe(rng, &model);
             let chart = model.call_flow(&recipe).unwrap().graph;
             let treatment = treatment(&chart, &recipe);
-            let frames = Vec::from_iter(chart.nodes().map(|(id, _)| super::own_frames(&chart, id)));
+            let frames = Vec::from_iter(chart.nodes().map(|(id, _)| own_frames(&chart, id)));
 
             for _ in 0..EXECUTIONS_PER_CHART {
                 let inputs: Inputs =
