@@ -1,12 +1,13 @@
 //! Chooses and orders the lifelines of the stores, and names their roles.
 
+use raftlens_model::WaitState;
+
 use super::Stores;
 use crate::analysis::Request;
 use crate::attribution::raft::errors::STORE_DOWN;
 use crate::results::cause::Cause;
 use crate::show::request_view::MAX_LIFELINES;
 use crate::show::waits::noun;
-use raftlens_model::WaitState;
 
 /// Adds the lifelines, with the leader between its followers so that few arrows cross one.
 pub(super) fn add(stores: &mut Stores<'_>, mut others: Vec<i64>, request: &Request) {
