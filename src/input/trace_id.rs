@@ -54,7 +54,7 @@ pub(crate) fn among(ids: impl Iterator<Item = TraceId>, text: &str) -> Result<Op
     let mut found: BTreeSet<TraceId> =
         ids.filter(|id| query.matches(*id) || has_lower_half(*id)).collect();
 
-    // The lower 64 bits are the last resort. Up to 0.1.3, they were the whole ID of a simulated read.
+    // The lower 64 bits are the last resort. They are all that a system with 64-bit IDs shows.
     if found.iter().any(|id| query.matches(*id)) {
         found.retain(|id| query.matches(*id));
     }

@@ -1,7 +1,7 @@
 //! Reads the first finding back from every output of the CLI, and compares each direction that any names with the
 //! script.
 //!
-//! `RAFTLENS_ORACLE_BINARY` tests another build, such as an earlier release.
+//! `RAFTLENS_ORACLE_BINARY` tests another build.
 
 use std::collections::BTreeSet;
 use std::ops::Range;

@@ -93,7 +93,7 @@ impl StatementRow {
     }
 }
 
-/// Returns the name of a step in standard terms; span names are fixed by earlier releases.
+/// Returns the name of a step in standard terms; span names are stored data, and cannot change.
 pub fn step_label(step: StoreStep) -> &'static str {
     match step {
         StoreStep::OnTheWay => "outside the store",
