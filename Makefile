@@ -32,7 +32,7 @@ RAFTLENS = $(CARGO_TARGET_DIR)/ci/raftlens
 .PHONY: bench bench-reads book charts check demo dist env fuzz loom mutants pictures questions setup soak
 .PHONY: test test-browser test-cli test-core test-clickhouse test-etcd test-faults test-full test-go test-jaeger test-openraft test-page
 .PHONY: build-outside test-outside test-workspace test-oldest-deps check-release package test-dist
-.PHONY: manual-charts test-graphviz test-hosts test-kubernetes test-mdbook test-prometheus test-prost test-stores
+.PHONY: chart-runs manual-charts test-graphviz test-hosts test-kubernetes test-mdbook test-prometheus test-prost test-stores
 .PHONY: test-long test-programs test-rocksdb
 
 ## Start a three-store cluster, read through every path, and write traces and charts to out/.
@@ -135,9 +135,13 @@ loom: setup
 test-cli: setup
 	$(TEST) --test backends --no-run
 
-## Check the charts against the source and against a trace of the demo.
-charts: test-cli
+# Records the runs that the recipes of dot/ draw.
+chart-runs: test-cli
 	"$(RAFTLENS)" demo
+	"$(RAFTLENS)" sim --script dot/lease.sim -o out/lease
+
+## Check the charts against the source and against new runs.
+charts: chart-runs
 	"$(RAFTLENS)" check dot/ --source core/src --trace out/traces.otlp.jsonl
 	"$(RAFTLENS)" check docs/
 
@@ -146,14 +150,15 @@ charts: test-cli
 book: charts
 	RAFTLENS="$(abspath $(RAFTLENS))" sh .ci/book
 
-## Draw the recipes of the manual, with the times of an optimized demo on in-memory stores. First write
-## the words that the demo embeds for them.
-manual-charts:
-	UPDATE_GOLDENFILES=1 $(CARGO) test --locked --test demo stage_charts::the_demo_draws
-	$(CARGO) run $(RELEASE) -- demo
-	$(CARGO) run $(RELEASE) -- draw docs/
+## Draw the recipes of dot/ and of the manual, and write the words that the program embeds for them.
+# The DOT files lose their tooltips, or `--chart` would show the figures of these runs beside those of a log.
+manual-charts: chart-runs
+	"$(RAFTLENS)" draw dot/ docs/
+	for recipe in dot/*.toml; do dot=$${recipe%.toml}.dot; \
+		"$(RAFTLENS)" draw $$recipe -o $$dot && sed -E -i.old 's/ tooltip="([^"\\]|\\.)*"//' $$dot && rm $$dot.old || exit 1; done
+	export UPDATE_GOLDENFILES=1; $(TEST) --test demo stage_charts::the_demo_draws
 
-## Regenerate the SVG files of the reference charts, and those that the docs draw by a command.
+## Regenerate the SVG of the hand-written chart, and those that the docs draw by a command.
 pictures: setup
 	export UPDATE_GOLDENFILES=1; $(TEST) --test cli -- --include-ignored chart_pictures:: doc_pictures::
 

@@ -1,6 +1,4 @@
-//! The built-in reference charts of the read path and related paths, and loading of DOT files.
-//!
-//! In the chart of a run, spans give every figure, and the reference chart the nodes and notes.
+//! Loads DOT charts: the built-in ones of the read path, and files.
 
 use std::fs::File;
 use std::io::{BufRead as _, BufReader, Read as _};
@@ -20,39 +18,39 @@ use crate::output::{file, note};
 /// Maximum warnings printed per DOT file: about one screen.
 const MAX_WARNINGS: usize = 20;
 
-/// The read path charts, by their `--chart` names. The demo draws them.
-const REFERENCES: [(&str, &str); 6] = [
+/// The name of the one built-in chart without a recipe.
+const HAND_WRITTEN: &str = "write";
+
+/// The charts of `dot/`, by their `--chart` names.
+const BUILT_IN: [(&str, &str); 9] = [
     ("async_snapshot", include_str!("../../dot/1_async_snapshot.dot")),
     ("router_send", include_str!("../../dot/2_router_send.dot")),
     ("inspect", include_str!("../../dot/3_inspect.dot")),
     ("read_local", include_str!("../../dot/4_read_local.dot")),
     ("read_index", include_str!("../../dot/5_read_index.dot")),
     ("apply_reads", include_str!("../../dot/6_apply_reads.dot")),
-];
-
-/// Charts of related paths. Much of that code has no spans, so a trace shows little of them.
-const RELATED: [(&str, &str); 7] = [
-    ("lease_life", include_str!("../../dot/7_lease_life.dot")),
-    ("delegates", include_str!("../../dot/8_delegates.dot")),
-    ("snapshot_cache", include_str!("../../dot/9_snapshot_cache.dot")),
-    ("raft_read_index", include_str!("../../dot/10_raft_read_index.dot")),
-    ("follower_read", include_str!("../../dot/11_follower_read.dot")),
-    ("renew_lease", include_str!("../../dot/12_renew_lease.dot")),
-    ("write", include_str!("../../dot/13_write.dot")),
+    ("renew_lease", include_str!("../../dot/7_renew_lease.dot")),
+    ("transfer_leader", include_str!("../../dot/8_transfer_leader.dot")),
+    (HAND_WRITTEN, include_str!("../../dot/9_write.dot")),
 ];
 
 /// Returns the text of a built-in chart; `None` if the name is that of a file.
 pub(crate) fn built_in(name: &str) -> Result<Option<&'static str>> {
-    let all = || REFERENCES.iter().chain(&RELATED);
-    if let Some((_, text)) = all().find(|(known, _)| *known == name) {
+    if let Some((_, text)) = BUILT_IN.iter().find(|(known, _)| *known == name) {
         return Ok(Some(text));
     }
     if Path::new(name).exists() {
         return Ok(None);
     }
 
-    let known = Vec::from_iter(all().map(|(known, _)| *known)).join(", ");
+    let known = BUILT_IN.map(|(known, _)| known).join(", ");
     Err(Usage(format!("--chart {name}: no such file or built-in chart; built in: {known}")).into())
+}
+
+/// Whether a name selects a built-in chart that has a recipe.
+#[cfg(feature = "source")]
+pub(crate) fn is_generated(name: &str) -> bool {
+    name != HAND_WRITTEN && BUILT_IN.iter().any(|(known, _)| *known == name)
 }
 
 /// Replaces each directory among some names by its DOT files.

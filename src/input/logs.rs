@@ -1,5 +1,5 @@
 //! What the command itself needs of the feature `logs`.
 
-pub(crate) use raftlens_logs::readers::{
-    Deduplicator, NodeNames, as_functions, join, strip_details,
-};
+#[cfg(feature = "source")]
+pub(crate) use raftlens_logs::readers::as_functions;
+pub(crate) use raftlens_logs::readers::{Deduplicator, NodeNames, join, strip_details};

@@ -6,6 +6,7 @@ pub(crate) mod chart_spans;
 pub(crate) mod charts;
 #[cfg_attr(not(feature = "backends"), path = "without_backends.rs")]
 pub(crate) mod databases;
+pub(crate) mod generated_charts;
 pub(crate) mod input_options;
 pub(crate) mod large_input;
 #[cfg_attr(not(feature = "logs"), path = "without_logs.rs")]

@@ -30,6 +30,7 @@ impl Deduplicator {
     }
 }
 
+#[cfg(feature = "source")]
 pub(crate) fn as_functions(_: &TraceSet) -> TraceSet {
     TraceSet::default()
 }

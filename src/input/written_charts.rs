@@ -38,6 +38,7 @@ pub(crate) struct EvidenceArgs<'a> {
 }
 
 /// What charts are checked against.
+#[derive(Default)]
 pub(crate) struct Inputs {
     pub(crate) source: Option<Arc<SourceModel>>,
     source_paths: Vec<PathBuf>,
@@ -131,6 +132,11 @@ impl Inputs {
     pub(crate) fn evidence(&self) -> Evidence<'_> {
         Evidence::new(self.source.as_deref(), self.run.as_ref())
             .with_source_paths(&self.source_paths)
+    }
+
+    /// Like [`Inputs::evidence`], without the source.
+    pub(crate) fn evidence_of_run(&self) -> Evidence<'_> {
+        Evidence::new(None, self.run.as_ref())
     }
 
     /// Returns its name in a sentence.

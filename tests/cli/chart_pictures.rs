@@ -1,26 +1,18 @@
-//! Checks that the SVG next to each chart in `dot/` matches what `raftlens` draws now.
+//! Checks that the SVG next to the hand-written chart in `dot/` matches what `raftlens` draws now.
 //!
 //! `UPDATE_GOLDENFILES=1 cargo test --test cli chart_pictures::` (`make pictures`) regenerates
-//! them. Review the diff.
+//! it. Review the diff.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use raftlens_viz::internal::{Embedded, Layout as _, layout_violations, sized};
 use raftlens_viz::{DotOptions, FlowGraph};
 
 use crate::program;
 
-/// Returns the files in `dot/` with this extension.
-fn files(ending: &str) -> Vec<PathBuf> {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("dot");
-    let entries = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
-    let mut found: Vec<PathBuf> = entries
-        .filter(|path| path.extension().is_some_and(|extension| extension == ending))
-        .collect();
-    found.sort();
-    found
-}
+/// The one chart that has no recipe.
+const HAND_WRITTEN: &str = "dot/9_write.dot";
 
 fn drawn(chart: &Path) -> String {
     let output = program::succeed(program::command(".").arg("draw").arg(chart));
@@ -58,23 +50,15 @@ fn only_the_call_flow_of_slow_has_the_diagnosis() {
 }
 
 #[test]
-fn committed_svgs_are_up_to_date() {
-    let charts = files("dot");
-    assert_eq!(charts.len(), 13);
-    for chart in &charts {
-        assert_is_current(&chart.with_extension("svg"), &drawn(chart));
-    }
-    let of_charts: Vec<PathBuf> = charts.iter().map(|chart| chart.with_extension("svg")).collect();
-    assert_eq!(files("svg"), of_charts, "a picture without a chart");
+fn the_committed_svg_is_up_to_date() {
+    let chart = Path::new(HAND_WRITTEN);
+    assert_is_current(&chart.with_extension("svg"), &drawn(chart));
 }
 
 #[test]
 fn nothing_overlaps_and_no_edge_crosses_a_node() {
-    for chart in files("dot") {
-        let bytes = fs::read(&chart).unwrap();
-        let graph = FlowGraph::from_dot(&bytes, &DotOptions::default()).unwrap();
-        let sized = sized(&graph);
-        let placed = Embedded.place(&sized).unwrap();
-        assert_eq!(layout_violations(&sized, &placed), Vec::<String>::new(), "{}", chart.display());
-    }
+    let bytes = fs::read(HAND_WRITTEN).unwrap();
+    let sized = sized(&FlowGraph::from_dot(&bytes, &DotOptions::default()).unwrap());
+    let placed = Embedded.place(&sized).unwrap();
+    assert_eq!(layout_violations(&sized, &placed), Vec::<String>::new());
 }

@@ -6,6 +6,9 @@ use std::process::Output;
 
 use crate::program;
 
+/// The hand-written chart of a write.
+const CHART: &str = "dot/9_write.dot";
+
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
@@ -46,10 +49,10 @@ fn replace_in_file(file: &Path, old: &str, new: &str) {
 }
 
 #[test]
-fn built_in_charts_match_the_source() {
-    let output = check(root(), &["dot/", "--source", "core/src"]);
+fn the_hand_written_chart_matches_the_source() {
+    let output = check(root(), &[CHART, "--source", "core/src"]);
     assert!(output.status.success(), "{}{}", text(&output.stdout), text(&output.stderr));
-    assert_eq!(text(&output.stdout).matches("no mismatches").count(), 13);
+    assert!(text(&output.stdout).contains("no mismatches"));
 }
 
 #[test]
@@ -57,36 +60,34 @@ fn built_in_charts_match_the_source() {
 fn renamed_functions_and_changed_calls_are_reported_and_fixed_long_test() {
     let directory = copy_workspace();
     let source = directory.path().join("core/src/peer");
-    for file in ["read/read_index.rs", "hibernate.rs", "read/forwarded_reads.rs"] {
+    for file in ["ready.rs", "step.rs"] {
         let path = source.join(file);
         let text = fs::read_to_string(&path).unwrap();
-        fs::write(&path, text.replace("bcast_wake_up_message", "broadcast_wake_up_message"))
-            .unwrap();
+        fs::write(&path, text.replace("find_propose_time", "find_proposal_time")).unwrap();
     }
-    let file = source.join("read/read_index.rs");
-    replace_in_file(&file, "pending.push_command(read);", "drop(read);");
+    let file = source.join("ready.rs");
+    replace_in_file(&file, "self.progress.set_applied(index);", "");
     replace_in_file(
         &file,
-        "let region = self.region_id();\n        if self.is_splitting()",
-        "let region = self.region_id();\n        let _ = self.is_leader();\n        if self.is_splitting()",
+        "self.progress.set_commit(",
+        "self.respond_leader_reads(ctx);\nself.progress.set_commit(",
     );
 
-    let args = ["dot/", "--source", "core/src"];
+    let args = [CHART, "--source", "core/src"];
     let output = check(directory.path(), &args);
     let (found, errors) = (text(&output.stdout), text(&output.stderr));
     assert_eq!(output.status.code(), Some(1), "{found}{errors}");
     let faults: Vec<&str> =
         found.lines().filter(|line| !line.contains(" match the code")).collect();
     assert_eq!(faults.len(), 3, "{found}");
-    assert!(faults[0].contains("node Peer::bcast_wake_up_message is not in the code"), "{found}");
-    assert!(
-        faults[0].contains("Peer::broadcast_wake_up_message in core/src/peer/read/read_index.rs")
-    );
-    assert!(faults[1].contains("Peer::read_index -> ReadIndexRequest::push_command has no call"));
-    let added = "call Peer::pre_read_index -> Peer::is_leader (core/src/peer/read/read_index.rs:";
+    assert!(faults[0].contains("node Peer::find_propose_time is not in the code"), "{found}");
+    assert!(faults[0].contains("Peer::find_proposal_time in core/src/peer/step.rs"), "{found}");
+    assert!(faults[1].contains("Peer::post_apply -> ReadProgress::set_applied has no call"));
+    let added =
+        "call Peer::on_commit_idx_changed -> Peer::respond_leader_reads (core/src/peer/ready.rs:";
     assert!(faults[2].contains(added), "{found}");
 
-    let json = check(directory.path(), &["dot/", "--source", "core/src", "--json"]);
+    let json = check(directory.path(), &[CHART, "--source", "core/src", "--json"]);
     let json: serde_json::Value = serde_json::from_slice(&json.stdout).unwrap();
     let kinds: Vec<&str> = json["charts"]
         .as_array()
@@ -97,9 +98,9 @@ fn renamed_functions_and_changed_calls_are_reported_and_fixed_long_test() {
         .collect();
     assert_eq!(kinds, ["no-code", "no-call", "not-drawn"]);
 
-    let chart = directory.path().join("dot/5_read_index.dot");
+    let chart = directory.path().join(CHART);
     let before = fs::read_to_string(&chart).unwrap();
-    let output = check(directory.path(), &["dot/", "--source", "core/src", "--fix"]);
+    let output = check(directory.path(), &[CHART, "--source", "core/src", "--fix"]);
     assert!(output.status.success(), "{}", text(&output.stderr));
     let after = fs::read_to_string(&chart).unwrap();
     // One line is changed, one removed and one added; the rest is untouched.
@@ -107,9 +108,12 @@ fn renamed_functions_and_changed_calls_are_reported_and_fixed_long_test() {
     let new: Vec<&str> = after.lines().filter(|line| !before.contains(*line)).collect();
     assert_eq!((gone.len(), new.len()), (2, 2), "{gone:#?} {new:#?}");
     assert_eq!(before.lines().count(), after.lines().count());
-    assert!(new[0].contains("id=\"Peer::broadcast_wake_up_message\""), "{new:?}");
-    assert!(new[0].contains("label=\"broadcast_wake_up_message\""), "{new:?}");
-    assert_eq!(new[1].trim(), "pre_read_index -> is_leader [class=\"call\"];");
+    assert!(new[0].contains("id=\"Peer::find_proposal_time\""), "{new:?}");
+    assert!(new[0].contains("label=\"find_proposal_time\""), "{new:?}");
+    assert_eq!(
+        new[1].trim(),
+        "Peer_on_commit_idx_changed -> Peer_respond_leader_reads [class=\"call\"];"
+    );
     let output = check(directory.path(), &args);
     assert!(output.status.success(), "{}", text(&output.stdout));
 }

@@ -9,8 +9,8 @@ use crate::program;
 use crate::recipes::texts;
 
 /// The pictures that other tests draw: those of recipes, of scripts, and of the library's example.
-const TESTED_ELSEWHERE: [&str; 5] =
-    ["read-path/", "put.svg", "tutorial/", "incidents/", "one-line.svg"];
+const TESTED_ELSEWHERE: [&str; 6] =
+    ["dot/", "propose.svg", "put.svg", "tutorial/", "incidents/", "one-line.svg"];
 /// The pictures of other programs' recordings, which the repository does not have.
 const OF_OTHER_PROGRAMS: [&str; 6] =
     ["cargo-check", "waterfall", "hotrod-", "etcd-incident", "tikv-read-budget", "own-chart"];

@@ -17,7 +17,10 @@ mod doc_pictures;
 mod docs;
 mod dot;
 mod draw;
+mod generated_charts;
 mod generated_trees;
+#[cfg(unix)]
+mod guides;
 mod help;
 mod incident_pictures;
 mod injected_reads;

@@ -1,16 +1,15 @@
 //! The queues, conditions and data edges of the read path, by name. They are read off `core/src`, and not off a chart.
 
-use std::process::Command;
 use std::sync::Arc;
 
 use raftlens_tracer::model::TraceSet;
+use raftlens_viz::internal::draw_with_geometry;
 use raftlens_viz::internal::recipe::Recipe;
-use raftlens_viz::internal::{Chart, draw_with_geometry};
-use raftlens_viz::{CallFlow, CallFlowOptions, FlowGraph, SpanSource};
+use raftlens_viz::{CallFlow, CallFlowOptions, EdgeKind, FlowGraph, NodeKind, SpanSource};
 
-use crate::stage_charts::{CORE, DEMO_SPANS, from_source};
+use crate::stage_charts::{CORE, DEMO_SPANS, from_source, script_spans};
 
-/// Each queue, with the only step that takes work from it.
+/// Each queue, with the only step that takes a request from it.
 const QUEUES: [(&str, &str); 4] = [
     ("Queue.messages", "propose"),
     ("Peer.pending_reads", "apply_reads"),
@@ -18,15 +17,8 @@ const QUEUES: [(&str, &str); 4] = [
     ("Peer.proposals", "answer_write"),
 ];
 
-fn script_spans() -> TraceSet {
-    let folder = tempfile::tempdir().unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
-    command.args(["sim", "--script", "examples/read_modes.sim", "-o"]).arg(folder.path());
-    assert!(command.output().unwrap().status.success());
-
-    let spans = std::fs::read(folder.path().join("script.otlp.jsonl")).unwrap();
-    raftlens_tracer::format::read(&spans[..]).unwrap().traces
-}
+/// A run with every read mode.
+const READ_MODES: &str = "examples/read_modes.sim";
 
 /// Draws spans from a root, with further keys of a recipe.
 fn chart(traces: &TraceSet, root: &str, keys: &str) -> FlowGraph {
@@ -79,7 +71,7 @@ fn assert_joining(graph: &FlowGraph) {
 #[test]
 #[ignore = "long: seconds of CPU time without optimization"]
 fn without_a_recipe_each_stage_has_the_later_ones_and_their_queues_long_test() {
-    for traces in [&*DEMO_SPANS, &script_spans()] {
+    for traces in [&*DEMO_SPANS, &script_spans(READ_MODES)] {
         let below: [(&str, &[&str]); 5] = [
             ("async_snapshot", &["send", "Queue.messages", "propose", "inspect", "apply_reads"]),
             (
@@ -114,7 +106,7 @@ fn a_recipe_that_names_a_withdrawn_queue_or_condition_gets_a_warning_long_test()
     let keys = "show = ['get_store_commit_index', 'back_mut', 'push_command', 'apply_reads']
         highlight = 'Peer.proposals'
         conditions = { '!lease_was_valid' = 'ReadLocal' }";
-    let graph = chart(&script_spans(), "propose", keys);
+    let graph = chart(&script_spans(READ_MODES), "propose", keys);
     assert_joining(&graph);
 
     let warnings = graph.warnings().concat();
@@ -129,7 +121,7 @@ fn a_recipe_that_names_a_withdrawn_queue_or_condition_gets_a_warning_long_test()
 fn the_six_charts_have_their_conditions_and_their_data_long_test() {
     let charts = from_source();
     let graph = |name: &str| &charts.iter().find(|chart| chart.0 == name).unwrap().2;
-    for (.., graph) in &charts {
+    for (.., graph) in &charts[..6] {
         assert_nothing_false(graph);
     }
 
@@ -143,6 +135,10 @@ fn the_six_charts_have_their_conditions_and_their_data_long_test() {
     let outcomes =
         graph("inspect").nodes().filter(|(_, node)| node.title.starts_with("RequestPolicy"));
     assert_eq!(outcomes.count(), 2);
+    for (_, _, to, edge) in graph("inspect").edges() {
+        let is_outcome = graph("inspect").node(to).kind == NodeKind::Case;
+        assert_eq!(edge.kind == EdgeKind::Call, !is_outcome, "nothing calls an outcome");
+    }
     assert_eq!(heads(graph("inspect"), "LeaseState::Valid"), ["RequestPolicy::ReadLocal"]);
 
     assert_eq!(
@@ -157,6 +153,7 @@ fn the_six_charts_have_their_conditions_and_their_data_long_test() {
     assert_eq!(heads(graph("read_index"), "ReadIdGen::new_v4"), ["read_index"]);
 
     assert_eq!(heads(graph("apply_reads"), "Ready"), ["ReadState"]);
+    assert_eq!(heads(graph("apply_reads"), "ReadState"), ["apply_reads"]);
     assert_eq!(
         label(graph("apply_reads"), "apply_reads", "advance_replica_reads"),
         "if !is_leader()"
@@ -164,7 +161,7 @@ fn the_six_charts_have_their_conditions_and_their_data_long_test() {
 }
 
 #[test]
-fn the_six_charts_fit_a_screen_with_their_frames_and_quotes_and_no_count() {
+fn the_charts_fit_a_screen_with_their_frames_and_whole_quotes_and_no_count() {
     let frames = [
         ("inspect", "raft-rs"),
         ("read_index", "raft-rs"),
@@ -173,7 +170,7 @@ fn the_six_charts_fit_a_screen_with_their_frames_and_quotes_and_no_count() {
         ("apply_reads", "follower"),
     ];
 
-    for (name, _, graph) in from_source() {
+    for (name, recipe, graph) in from_source() {
         let (svg, geometry) = draw_with_geometry(&graph, &Default::default()).unwrap();
         assert!(
             geometry.size.width <= 880.0 && geometry.size.height <= 800.0,
@@ -181,6 +178,9 @@ fn the_six_charts_fit_a_screen_with_their_frames_and_quotes_and_no_count() {
             geometry.size
         );
         assert!(svg.contains("class=\"code\""), "{name} quotes nothing");
+        for quote in recipe.edits().quotes.values() {
+            assert!(!quote.contains('…') && !quote.contains("..."), "{name}: {quote}");
+        }
 
         let texts = Vec::from_iter(
             svg.lines().filter_map(|it| it.strip_suffix("</text>")?.rsplit('>').next()),
@@ -209,17 +209,4 @@ fn steps_and_branches_stand_in_the_order_of_the_code_long_test() {
     assert_eq!(heads(graph("inspect"), "inspect")[..3], tests);
 
     assert_eq!(heads(graph("read_local"), "Peer.lagging_reads"), ["answer_lagging_reads"]);
-}
-
-#[test]
-fn the_hand_written_branch_of_a_leader_has_the_calls_that_the_source_has_there() {
-    let written = Chart::parse(include_str!("../../dot/5_read_index.dot")).unwrap();
-    let generated = chart(&DEMO_SPANS, "Peer::read_index", "max-nodes = 400");
-
-    for title in ["get_store_commit_index", "is_leader", "inspect_lease", "back_mut"] {
-        let node = written.boxes.iter().find(|node| node.id.ends_with(title)).unwrap();
-        let is_in_branch = node.owner.iter().any(|cluster| cluster == "if is_leader");
-        let condition = label(&generated, "read_index", title);
-        assert_eq!(is_in_branch, condition.contains("if is_leader"), "{title}: {condition}");
-    }
 }

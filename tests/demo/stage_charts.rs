@@ -1,48 +1,74 @@
-//! The demo's six charts must be those of the recipes in `docs/read-path.md`, with today's `core/src`.
+//! The charts in `dot/` and those of the demo must be what their recipes draw from today's `core/src`.
 //!
-//! The demo has no source, so it embeds their words. `make manual-charts` writes that file again.
+//! The program has no source, so it embeds their words. `make manual-charts` writes that file again.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, LazyLock};
 
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::SourceModel;
-use raftlens_viz::internal::recipe::{self, Recipe};
+use raftlens_viz::internal::recipe::Recipe;
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, FlowGraph, Format, SpanSource, draw};
 use serde_json::{Value, json};
 
 use crate::program;
-use crate::shared_run::demo;
+use crate::shared_run::{copy_demo_output, demo};
 
-const EMBEDDED: &str = "src/cmd/demo/stage_charts.json";
+const EMBEDDED: &str = "src/input/generated_charts.json";
 
 pub(crate) static CORE: LazyLock<Arc<SourceModel>> =
     LazyLock::new(|| Arc::new(SourceModel::read(&["core/src".into()]).unwrap()));
 
-pub(crate) static DEMO_SPANS: LazyLock<TraceSet> = LazyLock::new(|| {
-    let spans = fs::read(demo().folder.path().join("out/traces.otlp.jsonl")).unwrap();
-    raftlens_tracer::format::read(&spans[..]).unwrap().traces
-});
+pub(crate) static DEMO_SPANS: LazyLock<TraceSet> =
+    LazyLock::new(|| read_spans(&demo().folder.path().join("out/traces.otlp.jsonl")));
 
-/// Returns the name, the recipe and the chart of each stage, for the spans of the demo.
+static LEASE_SPANS: LazyLock<TraceSet> = LazyLock::new(|| script_spans("dot/lease.sim"));
+
+fn read_spans(path: &Path) -> TraceSet {
+    raftlens_tracer::format::read(&fs::read(path).unwrap()[..]).unwrap().traces
+}
+
+fn run_script(script: &str, out: &Path) {
+    program::succeed(program::command(".").args(["sim", "--script", script, "-o"]).arg(out));
+}
+
+pub(crate) fn script_spans(script: &str) -> TraceSet {
+    let folder = tempfile::tempdir().unwrap();
+    run_script(script, folder.path());
+    read_spans(&folder.path().join("script.otlp.jsonl"))
+}
+
+fn recipe_files() -> Vec<PathBuf> {
+    let files = fs::read_dir("dot").unwrap().map(|entry| entry.unwrap().path());
+    let mut recipes =
+        Vec::from_iter(files.filter(|path| path.extension().is_some_and(|it| it == "toml")));
+    recipes.sort();
+    recipes
+}
+
+/// Whether a recipe draws the run of the demo, and not that of `dot/lease.sim`.
+fn is_of_demo(recipe: &Recipe) -> bool {
+    recipe.trace.as_deref() == Some("../out/traces.otlp.jsonl")
+}
+
+/// Returns the name, the recipe and the chart of each recipe in `dot/`.
 pub(crate) fn from_source() -> Vec<(String, Recipe, FlowGraph)> {
     let mut charts = Vec::new();
-    for block in recipe::blocks(&fs::read_to_string("docs/read-path.md").unwrap()) {
-        let recipe = Recipe::parse(&block.text).unwrap();
+    for path in recipe_files() {
+        let recipe = Recipe::parse(&fs::read_to_string(&path).unwrap()).unwrap();
         let mut options = CallFlowOptions::default();
         (options.title, options.spans.root) = (recipe.title.clone(), recipe.root.clone());
         options.edits = recipe.edits();
         options.source = Some(SpanSource::new(Arc::clone(&CORE), &recipe.options()));
 
-        let image = block.image.unwrap().path;
-        let name = Path::new(&image).file_stem().unwrap().to_string_lossy().into_owned();
-        charts.push((
-            name,
-            recipe,
-            CallFlow::of_program(&DEMO_SPANS, None, &options).unwrap().graph,
-        ));
+        let spans = if is_of_demo(&recipe) { &*DEMO_SPANS } else { &*LEASE_SPANS };
+        let graph = CallFlow::of_program(spans, None, &options).unwrap().graph;
+
+        let stem = path.file_stem().unwrap().to_string_lossy();
+        let (_number, name) = stem.split_once('_').unwrap();
+        charts.push((name.to_owned(), recipe, graph));
     }
     charts
 }
@@ -52,10 +78,14 @@ fn labels(dot: &str) -> Vec<&str> {
     dot.split(" label=\"").skip(2).filter_map(|rest| rest.split('"').next()).collect()
 }
 
+fn to_dot(graph: &FlowGraph) -> String {
+    draw(graph, &DrawOptions { format: Format::Dot, ..DrawOptions::default() }).unwrap()
+}
+
 #[test]
-fn the_demo_draws_the_recipes_of_the_manual() {
+fn the_demo_draws_the_recipes() {
     let charts = from_source();
-    assert_eq!(charts.len(), 6);
+    assert_eq!(charts.len(), 8);
 
     if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
         let stored = charts.iter().map(|(name, recipe, graph)| {
@@ -66,40 +96,51 @@ fn the_demo_draws_the_recipes_of_the_manual() {
         return fs::write(EMBEDDED, text + "\n").unwrap();
     }
 
-    for (name, _, graph) in charts {
-        let options = DrawOptions { format: Format::Dot, ..DrawOptions::default() };
-        let expected = draw(&graph, &options).unwrap();
+    for (name, _, graph) in charts.iter().filter(|(_, recipe, _)| is_of_demo(recipe)) {
         let out = demo().folder.path().join("out");
-        let drawn = fs::read_to_string(out.join(&name).with_extension("dot")).unwrap();
+        let drawn = fs::read_to_string(out.join(name).with_extension("dot")).unwrap();
+
+        assert!(labels(&drawn).len() > 10, "{drawn}");
+        assert_eq!(labels(&drawn), labels(&to_dot(graph)), "{name}: run `make manual-charts`");
+
+        let picture = fs::read_to_string(out.join(name).with_extension("svg")).unwrap();
+        assert!(picture.contains("href=\"./read_path.svg\""), "{name} lacks the overview");
+    }
+}
+
+#[test]
+fn each_dot_file_is_what_its_recipe_draws() {
+    for (path, (name, _, graph)) in recipe_files().iter().zip(from_source()) {
+        let stored = fs::read_to_string(path.with_extension("dot")).unwrap();
 
         assert_eq!(graph.warnings(), [] as [&str; 0], "{name}");
-        assert!(labels(&drawn).len() > 10, "{drawn}");
-        assert_eq!(labels(&drawn), labels(&expected), "{name}: run `make manual-charts`");
-        assert!(!labels(&drawn).iter().any(|label| label.contains("rules.holds")), "{name}");
-
-        let picture = fs::read_to_string(out.join(&name).with_extension("svg")).unwrap();
-        assert!(picture.contains("href=\"./read_path.svg\""), "{name} lacks the overview");
+        assert_eq!(labels(&stored), labels(&to_dot(&graph)), "{name}: run `make manual-charts`");
+        assert!(!stored.contains("tooltip="), "{name} has the figures of one run");
+        assert!(!labels(&stored).iter().any(|label| label.contains("rules.holds")), "{name}");
     }
 }
 
 #[cfg(unix)]
 #[test]
 #[ignore = "long: seconds of CPU time without optimization"]
-fn the_charts_of_the_manual_match_the_store_long_test() {
+fn the_pictures_of_all_recipes_match_the_store_long_test() {
     // The recipes name `../core/src` and `../out`.
     let folder = tempfile::tempdir().unwrap();
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let copied = Command::new("cp").arg("-R").arg(root.join("docs")).arg(folder.path()).status();
+    let copied = Command::new("cp").args(["-R", "docs", "dot"]).arg(folder.path()).status();
     assert!(copied.unwrap().success());
-    std::os::unix::fs::symlink(root.join("core"), folder.path().join("core")).unwrap();
-    std::os::unix::fs::symlink(demo().folder.path().join("out"), folder.path().join("out"))
-        .unwrap();
+    let core = Path::new(env!("CARGO_MANIFEST_DIR")).join("core");
+    std::os::unix::fs::symlink(core, folder.path().join("core")).unwrap();
+    copy_demo_output(&folder.path().join("out"));
+    run_script("dot/lease.sim", &folder.path().join("out/lease"));
 
-    let output =
-        program::command(folder.path()).args(["check", "docs", "--json"]).output().unwrap();
+    let args = ["check", "docs", "dot", "--source", "core/src", "--json"];
+    let output = program::command(folder.path()).args(args).output().unwrap();
     let report: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert!(output.status.success(), "`make manual-charts` draws them again: {report:#}");
 
     let recipes = report["recipes"].as_array().unwrap();
-    assert!(recipes.len() >= 7 && recipes.iter().all(|recipe| recipe["picture"].is_string()));
+    assert!(recipes.len() >= 9 && recipes.iter().all(|recipe| recipe["picture"].is_string()));
+
+    // The DOT file of a recipe is not checked as a hand-written one.
+    assert_eq!(report["charts"].as_array().unwrap().len(), 1, "{report:#}");
 }

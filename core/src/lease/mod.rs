@@ -91,6 +91,7 @@ impl Lease {
     /// Only a message sent after the lease became suspect makes it valid again (rule L5). The
     /// suspect bound lies one lease after that moment, so an earlier renewal cannot exceed it.
     pub fn renew(&mut self, send_at: Instant, by: RenewedBy) {
+        let _span = enter_function!("renew", "Lease", "Lease::renew");
         let next = self.next_expired_time(send_at);
         let extends = match self.bound {
             None => true,
@@ -109,6 +110,7 @@ impl Lease {
         {
             self.last_update = next;
             remote.renew(next, by);
+            variable!("RemoteLease", "Lease");
         }
     }
 
@@ -172,6 +174,7 @@ impl Lease {
 
     /// Expires the lease and its remote copy: on step-down (rule L8), or once it has timed out.
     pub fn expire(&mut self) {
+        let _span = enter_function!("expire", "Lease", "Lease::expire");
         self.expire_remote_lease();
         self.bound = None;
     }
@@ -208,6 +211,7 @@ impl Lease {
 
     /// Expires only the remote lease; the next renewal creates a new one (rules L7, L10, M4).
     pub fn expire_remote_lease(&mut self) {
+        let _span = enter_function!("expire_remote_lease", "Lease", "Lease::expire_remote_lease");
         if let Some(remote) = &self.remote {
             remote.expire();
         }

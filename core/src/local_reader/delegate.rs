@@ -176,15 +176,16 @@ impl ReadDelegate {
     pub(crate) fn is_in_leader_lease(&self, snapshot_at: Instant) -> Result<(), RejectReason> {
         let _span = self.enter_is_in_leader_lease(snapshot_at);
         let Some(lease) = &self.leader_lease else { return Err(RejectReason::NoLease) };
+
         // A lease is valid only for its own term (rule L9).
+        if lease.term() == self.term && lease.inspect(snapshot_at) == LeaseState::Valid {
+            return Ok(());
+        }
+
         if lease.term() != self.term {
             return Err(RejectReason::TermMismatch);
         }
-        match lease.inspect(snapshot_at) {
-            LeaseState::Valid => Ok(()),
-            LeaseState::Suspect | LeaseState::Expired if self.suspect => Err(RejectReason::Suspect),
-            LeaseState::Suspect | LeaseState::Expired => Err(RejectReason::LeaseExpire),
-        }
+        Err(if self.suspect { RejectReason::Suspect } else { RejectReason::LeaseExpire })
     }
 
     /// Enters the span of [`Self::is_in_leader_lease`], which records the remaining lease time.

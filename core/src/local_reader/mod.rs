@@ -34,7 +34,7 @@ use crate::router::RaftRouter;
 use crate::router::mailbox::TrySendError;
 use crate::router::message::{CasualMessage, PeerMsg};
 use crate::rules::{Rule, Rules, fail_point};
-use crate::trace::spans::{enter_function, record};
+use crate::trace::spans::{enter_function, record, round_span};
 
 /// State shared by all local readers of a store.
 #[derive(Clone)]
@@ -295,10 +295,21 @@ impl<E: Engine> LocalReader<E> {
     /// Requests a renewal if the lease is about to expire. Only one reader does so (rule L17).
     fn maybe_renew_lease_advance(&self, delegate: &ReadDelegate, now: Instant) {
         let Some(lease) = &delegate.leader_lease else { return };
-        if lease.claims_renewal(now, self.renew_advance_ns) {
-            let region = delegate.region.region_id();
-            self.router.post(region, PeerMsg::Casual(CasualMessage::RenewLease));
+        if !lease.claims_renewal(now, self.renew_advance_ns) {
+            return;
         }
+
+        // The read does not wait for the renewal, so that has a trace of its own.
+        let span = round_span!(
+            "maybe_renew_lease_advance",
+            "LocalReader",
+            "LocalReader::maybe_renew_lease_advance",
+            self.store_id
+        );
+        let trace = self.router.context_of(&span);
+        let _entered = span.enter();
+        let region = delegate.region.region_id();
+        self.router.post(region, PeerMsg::Casual(CasualMessage::RenewLease { trace }));
     }
 
     /// Sends a read that was neither served nor refused to the Raft thread. If the mailbox is full

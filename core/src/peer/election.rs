@@ -17,6 +17,7 @@ use crate::engine::Engine;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
 use crate::rules::Rule;
+use crate::trace::spans::enter_function;
 
 /// The waits of a peer on which a lease may rely, in ticks.
 #[derive(Debug, Default)]
@@ -90,14 +91,13 @@ impl<E: Engine> Peer<E> {
     }
 
     fn ignores_timeout_now(&self, message: &Message) -> bool {
-        if !self.is_log_ready_for_election() {
-            return true;
-        }
+        let _span = enter_function!("ignores_timeout_now", "Peer", "Peer::ignores_timeout_now");
 
         // A leader appends nothing during a transfer. A later entry means that the transfer was
         // abandoned, and that entry may have renewed the lease (rule L19).
-        let is_overtaken = self.raft_group.raft.raft_log.last_index() > message.index;
-        is_overtaken && self.rules.holds(Rule::L19)
+        let is_overtaken = self.raft_group.raft.raft_log.last_index() > message.index
+            && self.rules.holds(Rule::L19);
+        is_overtaken || !self.is_log_ready_for_election()
     }
 
     /// Whether the log allows a campaign, and so a tick, which may start one.

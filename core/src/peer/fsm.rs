@@ -12,8 +12,10 @@ use crate::peer::hibernate::WokenBy;
 use crate::request::callback::{Callback, RaftCommand};
 use crate::request::checks::{check_flashback, check_region_epoch, check_term};
 use crate::request::{Body, RaftCmdRequest, ReadCommand, RequestHeader};
+use crate::router::mailbox::MAILBOX;
 use crate::router::message::{CasualMessage, PeerMsg};
-use crate::trace::spans::{function_spans_enabled, record, round_span};
+use crate::trace::context::{HandOver, TraceContext};
+use crate::trace::spans::{continued_span, function_spans_enabled, round_span};
 use crate::trace::thread_log::WaitParts;
 
 /// The driver's state for one region.
@@ -140,6 +142,7 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
         }
         peer.fail_expired_commands(self.ctx);
         peer.report_leadership(self.ctx);
+        peer.forget_aborted_transfer();
         peer.transfer_leader_if_witness();
         peer.check_merge(self.ctx);
         peer.check_stale_peer(self.ctx);
@@ -149,21 +152,22 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
         peer.check_outgoing_snapshot(self.ctx);
         // A hibernating region serves no reads, so its lease may expire.
         if self.ctx.config.renew_lease_by_tick && !hibernating {
-            self.renew_lease_if_needed();
+            // An idle leader's renewals would fill a recording, so they have no trace.
+            self.renew_lease_if_needed(None);
         }
     }
 
     fn on_casual(&mut self, casual: CasualMessage) {
         self.fsm.peer.wake(self.ctx, WokenBy::Request);
         match casual {
-            CasualMessage::RenewLease => {
+            CasualMessage::RenewLease { trace } => {
                 let advance = self.ctx.config.renew_advance();
                 let lease = &mut self.fsm.peer.leader_lease;
                 if !lease.needs_renewal(self.ctx.now, advance) {
                     // The remote lease lags behind the real bound.
                     lease.refresh_remote();
                 }
-                self.renew_lease_if_needed();
+                self.renew_lease_if_needed(trace);
             }
             CasualMessage::QueryRegionLeaderResp { leader } => {
                 self.fsm.peer.wake_up(self.ctx, leader);
@@ -189,16 +193,28 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
 
     /// Renews a lease that is about to expire, with an internal ReadIndex request (mode 15, rule
     /// L17).
-    fn renew_lease_if_needed(&mut self) {
+    fn renew_lease_if_needed(&mut self, trace: Option<TraceContext>) {
+        let span = continued_span!(
+            "renew_lease_if_needed",
+            "Peer",
+            "PeerFsmDelegate::renew_lease_if_needed",
+            self.ctx,
+            trace,
+            HandOver::Mailbox,
+            MAILBOX
+        );
+        let _entered = span.enter();
+
         let peer = &self.fsm.peer;
-        let advance = self.ctx.config.renew_advance();
-        if !peer.is_leader()
-            || peer.pending_reads.has_unresolved()
-            || !peer.leader_lease.needs_renewal(self.ctx.now, advance)
-            || !peer.raft_group.raft.commit_to_current_term()
-        {
+        let ends_soon =
+            peer.leader_lease.needs_renewal(self.ctx.now, self.ctx.config.renew_advance());
+        let awaits_quorum = peer.pending_reads.has_unresolved();
+        let committed_in_term = peer.raft_group.raft.commit_to_current_term();
+        let is_needed = peer.is_leader() && ends_soon && !awaits_quorum && committed_in_term;
+        if !is_needed {
             return;
         }
+
         let header = RequestHeader {
             region_id: peer.region_id(),
             peer_id: peer.meta.peer_id(),
@@ -213,7 +229,7 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
         let (mailbox_wait, parts) = (Duration::ZERO, WaitParts::default());
         let dequeued = Dequeued { at: sent_at, mailbox_wait, parts };
         self.fsm.peer.propose(self.ctx, command, dequeued);
-        self.fsm.peer.watch_renewal(self.ctx);
+        self.fsm.peer.watch_renewal(self.ctx, &span);
     }
 
     /// Handles the peer's Ready, if there is one. Returns true if its writes must be persisted and
@@ -235,7 +251,6 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
             )
         };
         let _entered = span.enter();
-        record!("Ready", "Peer", fields = "read_states");
         peer.handle_raft_ready_append(self.ctx);
         true
     }

@@ -180,9 +180,10 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Notes that a lease renewal was proposed, unless the peer has rejected it.
-    pub(super) fn watch_renewal(&mut self, ctx: &PollContext<E>) {
+    /// Notes that a lease renewal was proposed in `span`, unless the peer has rejected it.
+    pub(super) fn watch_renewal(&mut self, ctx: &PollContext<E>, span: &tracing::Span) {
         if self.pending_reads.has_unresolved() {
+            self.lease_traces.renewal = ctx.tracer.context_of(span);
             let fact = Fact::LeaseRenewal { region: self.region_id() };
             self.facts.renewal = Some(Ongoing::new(ctx.store_id, fact, ctx.now));
         }

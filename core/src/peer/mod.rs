@@ -15,6 +15,7 @@ mod election;
 mod fsm;
 mod group_facts;
 mod hibernate;
+mod lease_spans;
 mod mutations;
 mod propose;
 mod quorum;
@@ -57,6 +58,7 @@ use crate::pd::PdTask;
 use crate::peer::context::PollContext;
 use crate::peer::election::ElectionWaits;
 use crate::peer::group_facts::GroupFacts;
+use crate::peer::lease_spans::LeaseTraces;
 use crate::peer::read::queue::ReadIndexQueue;
 use crate::peer::write_spans::{TracedAppend, TracedWrite};
 use crate::peer_storage::{ApplyState, PeerStorage};
@@ -255,6 +257,7 @@ pub(crate) struct Peer<E: Engine> {
     pub(crate) forwarded_reads: ForwardedReads,
     pub(crate) hibernation: Hibernation,
     facts: GroupFacts,
+    lease_traces: LeaseTraces,
     /// The peer is waiting for its data and serves no reads (rule P12).
     pub(crate) wait_data: bool,
     /// Ticks until the leader's next heartbeat to PD.
@@ -337,6 +340,7 @@ impl<E: Engine> Peer<E> {
             forwarded_reads: ForwardedReads::default(),
             hibernation: Hibernation::default(),
             facts: GroupFacts::default(),
+            lease_traces: LeaseTraces::default(),
             wait_data,
             ticks_to_report: config.election_ticks,
             rng,

@@ -59,7 +59,7 @@ impl<E: Engine> Peer<E> {
             RequestPolicy::ProposeNormal | RequestPolicy::ProposeAdmin => {
                 self.propose_entry(ctx, command);
             }
-            RequestPolicy::ProposeTransferLeader => self.propose_transfer_leader(command),
+            RequestPolicy::ProposeTransferLeader => self.propose_transfer_leader(ctx, command),
         }
     }
 }

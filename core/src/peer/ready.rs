@@ -14,7 +14,8 @@ use crate::local_reader::delegate::Progress;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
 use crate::rules::{Rule, fail_point};
-use crate::trace::spans::enter_function;
+use crate::trace::context::HandOver;
+use crate::trace::spans::{continued_span, enter_function, record};
 use crate::trace::thread_log::Work;
 
 impl<E: Engine> Peer<E> {
@@ -23,6 +24,11 @@ impl<E: Engine> Peer<E> {
         let _span =
             enter_function!("handle_raft_ready_append", "Peer", "Peer::handle_raft_ready_append");
         let mut ready = self.raft_group.ready();
+        record!("Ready", "Peer", fields = "read_states");
+        for _ in ready.read_states() {
+            record!("ReadState", "Peer", from = "Ready", fields = "index|request_ctx");
+        }
+
         let role_changed = ready.ss().is_some();
         if let Some(state) = ready.ss() {
             let role = state.raft_state;
@@ -84,6 +90,17 @@ impl<E: Engine> Peer<E> {
     }
 
     fn on_role_changed(&mut self, ctx: &mut PollContext<E>, role: StateRole) {
+        let span = continued_span!(
+            "on_role_changed",
+            "Peer",
+            "Peer::on_role_changed",
+            ctx,
+            self.end_lease_traces(role),
+            HandOver::Message,
+            "Ready.ss"
+        );
+        let _entered = span.enter();
+
         self.refuse_forwarded_reads(ctx);
         self.note_inherited_merge();
         if role == StateRole::Leader {

@@ -4,7 +4,7 @@
 use crate::codec::message_type_name;
 use crate::ids::PeerId;
 use raft::eraftpb::{Message, MessageType};
-use raft::{SnapshotStatus, Storage as _};
+use raft::{SnapshotStatus, StateRole, Storage as _};
 
 use crate::clock::Instant;
 use crate::engine::Engine;
@@ -19,7 +19,7 @@ use crate::router::message::{Kept, Payload, RaftMessage, acknowledged_read};
 use crate::router::message_checks::{Receiver, check_for_replica};
 use crate::rules::{Rule, fail_point};
 use crate::trace::context::{HandOver, TraceContext};
-use crate::trace::spans::case;
+use crate::trace::spans::{case, continued_span};
 use crate::trace::thread_log::WaitParts;
 
 impl<E: Engine> Peer<E> {
@@ -78,8 +78,12 @@ impl<E: Engine> Peer<E> {
 
                 let _entered = span.enter();
                 self.propagate_trace(&raft_message, propagated, dequeued_at);
+                let is_transfer = raft_message.get_msg_type() == MessageType::MsgTimeoutNow;
                 self.step(ctx, *raft_message, from_lease);
                 self.note_quorums(ack, &span);
+                if is_transfer && self.raft_group.raft.state == StateRole::Candidate {
+                    self.trace_transfer(ctx, &span, self.term());
+                }
             }
         }
     }
@@ -248,14 +252,9 @@ impl<E: Engine> Peer<E> {
     /// Sends the outgoing messages of raft-rs.
     pub(crate) fn send_raft_messages(&mut self, ctx: &mut PollContext<E>, messages: Vec<Message>) {
         for mut message in messages {
+            let mut transfer = None;
             if message.get_msg_type() == MessageType::MsgTimeoutNow {
-                // Its receiver campaigns and voters grant their votes immediately, so the lease
-                // must be suspect before it is sent (rule L6).
-                if self.rules.holds(Rule::L6) {
-                    self.suspect_lease(ctx);
-                }
-                // Only an entry beyond this index can make the lease valid again (rule L19).
-                message.index = self.raft_group.raft.raft_log.last_index();
+                transfer = self.prepare_timeout_now(ctx, &mut message);
             }
             if message.get_msg_type() == MessageType::MsgReadIndexResp
                 && let Some(context) = read_context(&message)
@@ -265,11 +264,40 @@ impl<E: Engine> Peer<E> {
             let to = self.region().peer(PeerId(message.to)).copied();
             if let Some(to) = to.or_else(|| self.senders.get(&message.to).copied()) {
                 self.watch_sent(ctx, to, message.get_msg_type());
-                let message = self.raft_message(ctx, to, message);
+                let mut message = self.raft_message(ctx, to, message);
+                message.trace = message.trace.or(transfer);
                 ctx.effects.messages.push(message);
             }
         }
         self.message_traces.end_round();
+    }
+
+    /// Makes `MsgTimeoutNow` safe to send. Returns the trace that it carries.
+    fn prepare_timeout_now(
+        &mut self,
+        ctx: &PollContext<E>,
+        message: &mut Message,
+    ) -> Option<TraceContext> {
+        let span = continued_span!(
+            "prepare_timeout_now",
+            "Peer",
+            "Peer::prepare_timeout_now",
+            ctx,
+            self.transfer_trace(),
+            HandOver::Message,
+            "Ready.messages"
+        );
+        let _entered = span.enter();
+
+        // Its receiver campaigns and voters grant their votes immediately, so the lease must be suspect
+        // before it is sent (rule L6).
+        if self.rules.holds(Rule::L6) {
+            self.suspect_lease(ctx);
+        }
+
+        // Only an entry beyond this index can make the lease valid again (rule L19).
+        message.index = self.raft_group.raft.raft_log.last_index();
+        ctx.tracer.context_of(&span)
     }
 
     fn raft_message(

@@ -19,7 +19,7 @@ use crate::request::callback::{RaftCommand, WriteResponse};
 use crate::request::checks::{check_entry_size, check_mutations};
 use crate::request::region_snapshot::check_key_in_region;
 use crate::request::{Body, COMMIT_MERGE_CONTEXT, CommandOrigin, LogCommand, RaftCmdRequest};
-use crate::trace::spans::enter_function;
+use crate::trace::spans::{enter_function, function_span};
 
 /// Whether a peer can be the target of a leader transfer: a voter with data.
 fn may_lead(peer: &PeerMeta) -> bool {
@@ -90,7 +90,13 @@ impl<E: Engine> Peer<E> {
     }
 
     /// Starts a leader transfer and responds without waiting for it to complete.
-    pub(crate) fn propose_transfer_leader(&mut self, command: RaftCommand<E::Snapshot>) {
+    pub(crate) fn propose_transfer_leader(
+        &mut self,
+        ctx: &PollContext<E>,
+        command: RaftCommand<E::Snapshot>,
+    ) {
+        let _span =
+            enter_function!("propose_transfer_leader", "Peer", "Peer::propose_transfer_leader");
         if let Body::TransferLeader(to) = command.request.body {
             if !self.region().peer(to).is_some_and(may_lead) {
                 let region = self.region_id();
@@ -98,10 +104,18 @@ impl<E: Engine> Peer<E> {
                     format!("peer {to} has no vote or no data, so it cannot be the leader");
                 return command.callback.fail(Error::InvalidAdmin { region, reason }, self.term());
             }
-            self.raft_group.transfer_leader(to.0);
+            self.raft_transfer_leader(ctx, to.0);
         }
         let index = self.storage().commit_index();
         command.callback.invoke_write(WriteResponse { result: Ok(index), trace: command.trace });
+    }
+
+    /// raft-rs drops all proposals from now on, and sends `MsgTimeoutNow` once the target has the whole log.
+    fn raft_transfer_leader(&mut self, ctx: &PollContext<E>, to: u64) {
+        let span = function_span!("transfer_leader", "raft-rs", "RawNode::transfer_leader");
+        let _entered = span.enter();
+        self.raft_group.transfer_leader(to);
+        self.trace_transfer(ctx, &span, self.term() + 1);
     }
 
     /// Runs on every tick. A witness can be elected because it may be the only peer with the whole

@@ -96,7 +96,6 @@ impl<S> Mailbox<S> {
                 return Err(TrySendError::Full(message));
             }
             queue.commands += 1;
-            data!(from = "PeerMsg::RaftCommand");
             data!(to = MAILBOX);
         } else if queue.messages.len() - queue.commands >= MESSAGES_MAX
             && !matches!(message, PeerMsg::ApplyRes(_))

@@ -277,7 +277,10 @@ impl fmt::Display for RaftMessage {
 #[derive(Debug)]
 pub(crate) enum CasualMessage {
     /// A reader found the lease about to expire (rule L17).
-    RenewLease,
+    RenewLease {
+        /// The trace of the renewal.
+        trace: Option<TraceContext>,
+    },
     /// PD's response to a leader query.
     QueryRegionLeaderResp {
         /// The leader.

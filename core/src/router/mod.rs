@@ -15,7 +15,7 @@ use crate::ids::RegionId;
 use crate::request::callback::RaftCommand;
 use crate::router::mailbox::{Mailbox, Scheduled, TrySendError};
 use crate::router::message::{PeerMsg, RaftMessage};
-use crate::trace::context::Tracer;
+use crate::trace::context::{TraceContext, Tracer};
 use crate::trace::spans::{data, enter_function, record, stage_span, variable};
 
 /// Maps regions to mailboxes.
@@ -200,6 +200,11 @@ impl<S> RaftRouter<S> {
             TrySendError::Full(message) => TrySendError::Full(unboxed(message)),
             TrySendError::Disconnected(message) => TrySendError::Disconnected(unboxed(message)),
         })
+    }
+
+    /// Returns the context that lets the receiver of a message continue the trace of `span`.
+    pub(crate) fn context_of(&self, span: &tracing::Span) -> Option<TraceContext> {
+        self.tracer.context_of(span)
     }
 
     /// Sends a message that no client waits for. It is dropped if the mailbox is full.

@@ -8,6 +8,7 @@
 //! | wait: `raft.apply_wait`; retries: `raft.retry`, `raft.attempt` | INFO | if a request has one |
 //! | fact of the store: see `facts.rs` | INFO | if it is rare or slow |
 //! | function: every other function in the charts | TRACE | when enabled |
+//! | a lease renewal that a reader asks for, as its own trace; the steps of a leader transfer | TRACE | when enabled |
 //! | event `case`, `variable`, `struct`: the other chart nodes; `data`: an edge | TRACE | when enabled |
 //!
 //! Every stage and function carries `owner` (the clusters of its chart node, outermost first, joined by `/`) and
@@ -163,13 +164,32 @@ fn leave(span: &mut Option<EnteredSpan>) {
     drop(span.take());
 }
 
-/// Creates a root function span, for a poll round that reads are waiting for.
+/// Creates a root function span: of a poll round that reads are waiting for, or of a reader's request
+/// for a lease renewal.
 macro_rules! round_span {
     ($name:literal, $owner:literal, $function:literal, $store:expr) => {
         tracing::trace_span!(
             parent: None, $name, owner = $owner, code.function.name = $function,
             raft.store_id = $store.0 as i64
         )
+    };
+}
+
+/// Creates a function span in the trace `$trace`, whose work has come through `$queue`. It is disabled
+/// without a trace.
+macro_rules! continued_span {
+    ($name:literal, $owner:literal, $function:literal, $ctx:expr, $trace:expr, $kind:expr, $queue:expr) => {
+        match $trace {
+            None => tracing::Span::none(),
+            trace => {
+                let span = tracing::trace_span!(
+                    parent: None, $name, owner = $owner, code.function.name = $function,
+                    raftlens.queue = $queue, raft.store_id = $ctx.store_id.0 as i64
+                );
+                $ctx.tracer.follow(&span, trace, $kind);
+                span
+            }
+        }
     };
 }
 
@@ -248,6 +268,6 @@ macro_rules! data {
 }
 
 pub(crate) use {
-    case, data, enter_function, function_span, lean_stage_span, record, record_fields, round_span,
-    stage_span, variable,
+    case, continued_span, data, enter_function, function_span, lean_stage_span, record,
+    record_fields, round_span, stage_span, variable,
 };

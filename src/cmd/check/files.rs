@@ -92,6 +92,10 @@ impl Files {
             }
         }
 
+        // The DOT file of a recipe is its output, and not hand-written.
+        let recipes = &self.pages[pages_before..];
+        own.retain(|chart| recipes.iter().all(|page| page.path != chart.with_extension("toml")));
+
         let name = directory.display();
         let has_recipes = self.pages.len() > pages_before;
         if !has_recipes

@@ -6,39 +6,28 @@ use anyhow::{Context as _, Result};
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::internal::model::read_stages::STAGES;
 use raftlens_tracer::model::TraceSet;
-use raftlens_viz::internal::{DrawnWords, Edits};
 use raftlens_viz::{
-    CallFlow, CallFlowError, CallFlowOptions, DrawOptions, Engine, FlowGraph, NodeId, SpanSource,
-    draw,
+    CallFlow, CallFlowError, CallFlowOptions, DrawOptions, Engine, FlowGraph, NodeId, draw,
 };
-use serde::Deserialize;
 
 use super::incident::Incident;
+use crate::input::generated_charts::{self, GeneratedChart};
+use crate::output::paths;
 use crate::output::picture::write_dot_and_svg;
-use crate::output::{note, paths};
-
-/// The recipes of `docs/read-path.md`, with what `core/src` says about their steps. An installed demo has no
-/// source, so `tests/demo/stage_charts.rs` generates this file.
-const STAGE_CHARTS: &str = include_str!("stage_charts.json");
-
-/// The chart of one stage.
-#[derive(Deserialize)]
-struct StageChart {
-    /// The name of its files.
-    name: String,
-    title: Option<String>,
-    root: Option<String>,
-    edits: Edits,
-    words: DrawnWords,
-}
 
 /// The name of the overview's files.
 const OVERVIEW: &str = "read_path";
 
+/// Returns the charts of the stages of a read.
+fn stage_charts() -> Result<Vec<GeneratedChart>> {
+    let mut charts = generated_charts::all()?;
+    charts.retain(|chart| STAGES.iter().any(|stage| stage.chart == chart.name));
+    Ok(charts)
+}
+
 /// Returns the names of the files of all charts.
 pub(crate) fn names() -> Result<Vec<String>> {
-    let stages = serde_json::from_str::<Vec<StageChart>>(STAGE_CHARTS)?;
-    let stems = stages.into_iter().map(|chart| chart.name).chain([OVERVIEW.to_owned()]);
+    let stems = stage_charts()?.into_iter().map(|chart| chart.name).chain([OVERVIEW.to_owned()]);
     Ok(stems.flat_map(|stem| [format!("{stem}.dot"), format!("{stem}.svg")]).collect())
 }
 
@@ -56,7 +45,7 @@ pub(crate) fn write(
     let mut options = DrawOptions { engine, source_url, ..DrawOptions::default() };
 
     let mut written = Vec::new();
-    for chart in serde_json::from_str::<Vec<StageChart>>(STAGE_CHARTS)? {
+    for chart in stage_charts()? {
         let path = out.join(&chart.name);
         let graph = stage(chart, traces);
 
@@ -78,21 +67,8 @@ pub(crate) fn write(
 }
 
 /// Returns the chart of a stage, with a link to the overview.
-fn stage(chart: StageChart, traces: &TraceSet) -> Result<FlowGraph, CallFlowError> {
-    let mut options = CallFlowOptions::default();
-    (options.title, options.spans.root, options.edits) = (chart.title, chart.root, chart.edits);
-    options.source = Some(SpanSource::stored(chart.words));
-
-    // On a stalled host, no read may have taken some branch.
-    let mut graph = loop {
-        match CallFlow::of_program(traces, None, &options) {
-            Err(CallFlowError::Step(error)) if options.edits.remove_step(error.name()) => {
-                note!("{}: no read reached {}", chart.name, error.name());
-            }
-            flow => break flow?.graph,
-        }
-    };
-
+fn stage(chart: GeneratedChart, traces: &TraceSet) -> Result<FlowGraph, CallFlowError> {
+    let mut graph = chart.draw(traces)?;
     graph.annotations.overview = Some("./read_path.svg".to_owned());
     if let Some(report) = &mut graph.annotations.report {
         let sentences = [report.subtitle.as_str(), "Back to the overview"];

@@ -1,4 +1,4 @@
-//! Overlays a reference chart with the timings of slow requests from a log, or of TiKV's
+//! Overlays a chart with the timings of slow requests from a log, or of TiKV's
 //! metrics. Nodes that the log covers get heat colours; the others are marked as having no data.
 
 use std::collections::BTreeMap;
@@ -10,17 +10,16 @@ use raftlens_tracer::internal::analysis::figures::ReadBranch;
 use raftlens_tracer::internal::model::duration::write_duration;
 use raftlens_tracer::internal::show::document::figures;
 use raftlens_tracer::model::{TraceId, TraceSet};
-use raftlens_viz::internal::Chart;
+use raftlens_viz::internal::logged;
 use raftlens_viz::{FlowGraph, Heat};
 
-use super::DrawArgs;
+use super::{DrawArgs, written};
 use crate::input::logs::as_functions;
 use crate::output::{note, redaction};
 
-/// Draws `charts` with timings from a log; `None` if `traces` has no such timings.
+/// Draws the charts of `--chart` with timings from a log; `None` if `traces` has no such timings.
 pub(super) fn draw(
     args: &DrawArgs,
-    charts: &[Chart],
     traces: &TraceSet,
     trace_id: Option<TraceId>,
 ) -> Result<Option<ExitCode>> {
@@ -36,30 +35,19 @@ pub(super) fn draw(
     if timings.spans.is_empty() && branches.is_empty() {
         return Ok(None);
     }
-    let title = args.picture.appearance.title.clone().unwrap_or_else(|| match charts {
-        [chart] => chart.title.clone(),
-        charts => format!("{} charts", charts.len()),
-    });
-    if !branches.is_empty() {
-        let mut graph = merged_log(&title, charts, &FlowGraph::new(&title))?;
-        branches.iter().for_each(|branch| annotate(&mut graph, branch));
-        args.picture.write(&graph, Heat::None, None)?;
-        return Ok(Some(ExitCode::SUCCESS));
+
+    let mut graph = written::picture_of_log(args, &timings)?;
+    logged::mark_silent(&mut graph);
+    branches.iter().for_each(|branch| annotate(&mut graph, branch));
+
+    // Metrics have no spans to shade by.
+    let mut heat = Heat::None;
+    if !timings.spans.is_empty() {
+        report_log_coverage(&graph, &timings);
+        heat = args.heat.map_or(Heat::Share, Heat::from);
     }
-    let logged = FlowGraph::from_trace(&timings, &redaction::span_options())?;
-    let graph = merged_log(&title, charts, &logged)?;
-    report_log_coverage(&graph, &timings);
-    let heat = args.heat.map_or(Heat::Share, Heat::from);
     args.picture.write(&graph, heat, None)?;
     Ok(Some(ExitCode::SUCCESS))
-}
-
-/// Merges the calls that a log reports into the documented charts.
-fn merged_log(title: &str, charts: &[Chart], log: &FlowGraph) -> Result<FlowGraph> {
-    #[cfg(feature = "source")]
-    return Ok(raftlens_viz::internal::merge::merge_log(title, charts, log));
-    #[cfg(not(feature = "source"))]
-    Err(crate::args::without::missing("source"))
 }
 
 /// Writes the count and latency of a branch of TiKV's read path on its node, and prints them.
@@ -71,11 +59,7 @@ fn annotate(graph: &mut FlowGraph, branch: &ReadBranch) {
     let reasons = branch.reasons.as_ref().map(|reasons| format!(" ({reasons})"));
     let text = parts.join(", ") + &reasons.unwrap_or_default();
 
-    #[cfg(feature = "source")]
-    let is_drawn = raftlens_viz::internal::merge::annotate(graph, branch.function, &text);
-    #[cfg(not(feature = "source"))]
-    let is_drawn = false;
-    match is_drawn {
+    match logged::annotate(graph, branch.function, &text) {
         true => note!("{}: {text}", branch.name),
         false => note!("{}: {text}; {} is not on this chart", branch.name, branch.function),
     }

@@ -1,8 +1,11 @@
 //! `raftlens draw`: a trace file or Rust source becomes a call-flow chart, and a DOT file is rendered.
 
+#[cfg(feature = "source")]
 mod from_log;
 #[cfg_attr(not(feature = "source"), path = "without_source.rs")]
 mod from_source;
+#[cfg(feature = "source")]
+mod generated;
 mod misplaced;
 mod operations;
 mod outline;
@@ -150,10 +153,8 @@ pub(crate) struct DrawArgs {
     #[arg(long, requires = "by", help_heading = help::IN_SOURCE)]
     json: bool,
     /// A hand-written chart: DOT, Mermaid, Markdown, a directory of DOT files, or the name of a built-in chart:
-    /// async_snapshot, router_send, inspect, read_local, read_index, apply_reads, lease_life, delegates,
-    /// snapshot_cache, raft_read_index, follower_read, renew_lease and write. It may be repeated. With
-    /// --trace or --source, it is checked and gets the figures of the trace. With a trace as the input, a DOT chart
-    /// selects the nodes.
+    /// async_snapshot, router_send, inspect, read_local, read_index, apply_reads, renew_lease, transfer_leader
+    /// and write. It may be repeated. It gets the figures of a trace or a log, and --source checks a hand-written one.
     #[arg(long, value_name = "NAME|PATH", help_heading = help::IN_TRACE)]
     chart: Vec<String>,
     /// Add the counts and times of this trace to the source or the charts.
@@ -289,8 +290,9 @@ fn draw_spans(args: &DrawArgs, charts: &[Chart], input_options: &InputOptions) -
 
     let traces = args.traces(input_options)?;
     let trace_id = args.trace_id.as_deref().map(|id| trace_id::find(&traces, id)).transpose()?;
+    #[cfg(feature = "source")]
     if !charts.is_empty()
-        && let Some(code) = from_log::draw(args, charts, &traces, trace_id)?
+        && let Some(code) = from_log::draw(args, &traces, trace_id)?
     {
         return Ok(code);
     }

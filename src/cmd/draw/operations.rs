@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result};
 use raftlens_tracer::internal::show::document::figures;
 use raftlens_viz::internal::{RootOperation, root_operations};
-use raftlens_viz::{CallFlow, CallFlowError, CallFlowOptions, Drawn, FlowGraph};
+use raftlens_viz::{CallFlow, CallFlowError, CallFlowOptions, Drawn, FlowGraph, FromTraceError};
 
 use super::{DrawArgs, note_collapsed};
 use crate::cmd::Usage;
@@ -106,10 +106,20 @@ pub(super) fn draw_each(
     std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
     let operations = root_operations(&spans.traces);
     let mut names: Vec<String> = Vec::new();
+    let mut unselected = None;
     for operation in operations.iter().take(MAX_CHARTS) {
         let mut own = options.clone();
         own.operation = Some(operation.clone());
-        let graph = call_flow(args, spans, &own)?;
+        let graph = match call_flow(args, spans, &own) {
+            // The nodes of `--chart` need not occur in every operation.
+            Err(error) if has_no_selected_node(&error) => {
+                note!("skipped {}, which has no node of the chart", operation.name);
+                unselected = Some(error);
+                continue;
+            }
+            graph => graph?,
+        };
+
         let name = file_name(&operation.name);
         let same = names.iter().filter(|known| **known == name).count();
         let number = if same > 0 { format!("-{}", same + 1) } else { String::new() };
@@ -117,9 +127,17 @@ pub(super) fn draw_each(
         names.push(name);
         args.picture.write_to(&path.to_string_lossy(), &graph, args.heat(&graph), None)?;
     }
+    if let Some(error) = unselected.filter(|_| names.is_empty()) {
+        return Err(error);
+    }
+
     if operations.len() > MAX_CHARTS {
         let more = operations.len() - MAX_CHARTS;
         note!("skipped the {} with the least total time", figures::count(more, "operation"));
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn has_no_selected_node(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(CallFlowError::Spans(FromTraceError::NoBoxSelected { .. })))
 }

@@ -11,12 +11,12 @@ use raftlens_viz::internal::check::CheckOptions;
 use raftlens_viz::internal::merge::merge_checked;
 use raftlens_viz::{FlowGraph, Heat};
 
-use super::{DrawArgs, from_source, previous};
+use super::{DrawArgs, from_source, generated, previous, write_chart};
 use crate::cmd::Usage;
 use crate::cmd::check::written::{Outcome, Wording};
-use crate::input::charts;
 use crate::input::input_options::InputOptions;
 use crate::input::written_charts::{EvidenceArgs, Inputs, NamedFile};
+use crate::input::{charts, read_all};
 use crate::output::input_names::source_names;
 use crate::output::picture::FormatArg;
 use crate::output::{self, file, note};
@@ -36,6 +36,17 @@ fn is_beyond_dot(args: &DrawArgs) -> bool {
 
 pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode> {
     reject_options(args)?;
+    for name in
+        args.chart.iter().filter(|name| !args.source.is_empty() && charts::is_generated(name))
+    {
+        note!(
+            "{name}: generated from the reference store, so --source does not check it; `raftlens check` takes its recipe"
+        );
+    }
+    if args.trace.is_some() && generated::find(args)?.is_some() {
+        return draw_with(args, &args.select(read_all(args.trace.as_slice(), input_options)?)?);
+    }
+
     let files = read_files(args)?;
     let is_text = is_own_language(args, &files)?;
 
@@ -54,11 +65,40 @@ pub(super) fn draw_with(args: &DrawArgs, traces: &TraceSet) -> Result<ExitCode> 
     if !args.root.is_empty() {
         bail!(Usage("--root: --chart selects the nodes".to_owned()));
     }
+    if let Some(graph) = generated::draw(args, traces)? {
+        return write_chart(args, &graph);
+    }
 
     let files = read_files(args)?;
     let is_text = is_own_language(args, &files)?;
     let inputs = Inputs::of_traces(traces).with_context(|| source_names(args.inputs()))?;
     draw_files(args, files, &inputs, is_text)
+}
+
+/// Returns the picture of the charts with the `timings` of a log, which may be none.
+pub(super) fn picture_of_log(args: &DrawArgs, timings: &TraceSet) -> Result<FlowGraph> {
+    let inputs =
+        if timings.spans.is_empty() { Inputs::default() } else { Inputs::of_traces(timings)? };
+    Ok(picture(args, check(read_files(args)?, &inputs)))
+}
+
+fn check(files: Vec<NamedFile>, inputs: &Inputs) -> Vec<Outcome> {
+    let (evidence, of_run) = (inputs.evidence(), inputs.evidence_of_run());
+    let selection = CheckOptions { complete: false, ..CheckOptions::default() };
+
+    let mut outcomes = Vec::new();
+    for file in files {
+        // A generated chart selects some calls, and its nodes are spans and not items of a source.
+        outcomes.push(match is_generated(&file) {
+            true => Outcome::new(file, &of_run, selection),
+            false => Outcome::new(file, &evidence, CheckOptions::default()),
+        });
+    }
+    outcomes
+}
+
+fn is_generated(file: &NamedFile) -> bool {
+    file.path.to_str().is_some_and(charts::is_generated)
 }
 
 /// Checks the charts, and writes a picture of them or, if `is_text`, their own text with the figures.
@@ -68,14 +108,13 @@ fn draw_files(
     inputs: &Inputs,
     is_text: bool,
 ) -> Result<ExitCode> {
-    let evidence = inputs.evidence();
-    let outcomes = Vec::from_iter(
-        files.into_iter().map(|it| Outcome::new(it, &evidence, CheckOptions::default())),
-    );
+    let outcomes = check(files, inputs);
 
     let wording = Wording { evidence: inputs.noun(), is_verbose: args.verbose, fix_hint: "" };
-    outcomes.iter().for_each(Outcome::warn);
-    outcomes.iter().flat_map(|outcome| outcome.lines(&wording)).for_each(|line| note!("{line}"));
+    for outcome in outcomes.iter().filter(|outcome| !is_generated(&outcome.named)) {
+        outcome.warn();
+        outcome.lines(&wording).iter().for_each(|line| note!("{line}"));
+    }
 
     if let ([Outcome { named, findings }], true) = (&outcomes[..], is_text) {
         write_with_figures(&args.picture.output, &named.path, &named.with_figures(findings)?)?;

@@ -271,3 +271,40 @@ fn an_idle_leader_that_renews_its_lease_records_no_span() {
     };
     assert_eq!(count("1s"), count("5s"));
 }
+
+/// Returns the names of the spans in the trace of the first span named `root`.
+fn trace_of<'a>(spans: &'a [Span], root: &str) -> Vec<&'a str> {
+    let trace = named(spans, root)[0].trace_id;
+    spans.iter().filter(|span| span.trace_id == trace).map(|span| &*span.name).collect()
+}
+
+#[test]
+fn a_renewal_has_a_trace_of_its_own_at_level_trace_only() {
+    let script = "world renew-by-tick=off; elect n1; write n1 k v; repeat 5ms for 100ms read n1 k";
+    let spans = spans_at(LevelFilter::TRACE, script);
+    let renewal = trace_of(&spans, "maybe_renew_lease_advance");
+    assert!(renewal.contains(&"renew_lease_by_read") && renewal.contains(&"renew"), "{renewal:?}");
+    assert!(!renewal.contains(&"async_snapshot") && !renewal.contains(&"step"), "{renewal:?}");
+
+    let stages = spans_at(LevelFilter::INFO, &format!("{script}; transfer n2; run 20ms"));
+    for name in ["maybe_renew_lease_advance", "prepare_timeout_now", "on_role_changed"] {
+        assert!(named(&stages, name).is_empty(), "{name}");
+    }
+}
+
+#[test]
+fn only_the_election_that_a_transfer_causes_is_in_its_trace() {
+    let role_changes = |script: &str| {
+        let spans = spans_at(LevelFilter::TRACE, script);
+        let changes = named(&spans, "on_role_changed").into_iter();
+        let mut stores = Vec::from_iter(changes.filter_map(|span| int(span, "raft.store_id")));
+        stores.sort_unstable();
+        stores
+    };
+    assert_eq!(role_changes("world; elect n1; transfer n2; run 50ms"), [1, 2]);
+
+    // The target never hears of the transfer. Later, the others depose the isolated leader.
+    let aborted =
+        "world; elect n1; cut n1->n2; transfer n2; run 300ms; heal; run 50ms; isolate n1; run 1s";
+    assert_eq!(role_changes(aborted), [0; 0]);
+}

@@ -51,11 +51,11 @@ pub use crate::output::svg::markup::{Markup, number};
 #[cfg(feature = "source")]
 pub use crate::written_chart::check;
 #[cfg(feature = "source")]
-pub use crate::written_chart::merge;
-#[cfg(feature = "source")]
 pub use crate::written_chart::{
     ChartFile, ChartLanguage, Evidence, Findings, ReadChartError, Remark, Run, WrittenChart,
 };
+#[cfg(feature = "source")]
+pub use crate::written_chart::{logged, merge};
 
 /// The changes between two charts.
 pub mod diff {

@@ -488,7 +488,7 @@ fn one_reader_asks_for_a_renewal_when_the_lease_ends_soon() {
     let mut messages = Vec::new();
     world.mailbox.take(100, &mut messages);
     assert!(
-        matches!(messages[..], [PeerMsg::Casual(CasualMessage::RenewLease)]),
+        matches!(messages[..], [PeerMsg::Casual(CasualMessage::RenewLease { .. })]),
         "{}",
         messages.len()
     );

@@ -11,7 +11,7 @@ use crate::peer::read::read_index::read_id;
 use crate::peer::{HeadOfLine, Peer};
 use crate::rules::{Rule, fail_point};
 use crate::trace::context::{HandOver, TraceContext};
-use crate::trace::spans::{enter_function, function_span, record, stage_span};
+use crate::trace::spans::{data, enter_function, function_span, stage_span};
 
 /// Creates the `apply_reads` span of one confirmed read. [`Peer::apply_reads`] itself serves many reads.
 pub(crate) fn apply_reads_span<E: Engine>(
@@ -144,7 +144,7 @@ impl<E: Engine> Peer<E> {
     fn confirmations(&mut self, read_states: Vec<ReadState>) -> Vec<Confirmation> {
         let mut confirmations = Vec::with_capacity(read_states.len());
         for state in read_states {
-            record!("ReadState", "Peer", from = "Ready", fields = "index|request_ctx");
+            data!(from = "ReadState");
             let Some(id) = read_id(&state.request_ctx) else { continue };
             let from_lease = self.take_lease_response(&state.request_ctx);
             let trace = self.message_traces.remove(&state.request_ctx);
@@ -239,20 +239,18 @@ impl<E: Engine> Peer<E> {
             "Peer",
             "Peer::ready_to_handle_unsafe_replica_read"
         );
-        if self.merging.prepared.is_some() && self.rules.holds(Rule::P2) {
-            // The merge target may already serve this range on another store.
-            return false;
-        }
-        if self.is_handling_snapshot() {
-            return false;
-        }
+
+        // The merge target may already serve this range on another store.
+        let is_merging = self.merging.prepared.is_some() && self.rules.holds(Rule::P2);
 
         // The request may be from this peer's time as the leader, when later reads joined it (rule
         // T17).
         let read_index =
             if self.rules.holds(Rule::T17) { read.required_index() } else { read.read_index };
         let applied_index = self.storage().applied_index();
-        read_index.is_some_and(|index| applied_index >= index || !self.rules.holds(Rule::T6))
+        let has_applied =
+            read_index.is_some_and(|index| applied_index >= index || !self.rules.holds(Rule::T6));
+        has_applied && !is_merging && !self.is_handling_snapshot()
     }
 }
 

@@ -114,7 +114,7 @@ pub(crate) fn can_amend_read<S>(
     rules: Rules,
 ) -> bool {
     let _span = enter_function!("can_amend_read", "Peer/if is_leader", "can_amend_read");
-    let is_trusted = lease != LeaseState::Suspect || !rules.holds(Rule::B2);
-    let is_recent = lease_end_of(pending.propose_time) > now || !rules.holds(Rule::B1);
-    is_trusted && is_recent
+    let is_suspect = lease == LeaseState::Suspect && rules.holds(Rule::B2);
+    let is_younger_than_lease = lease_end_of(pending.propose_time) > now || !rules.holds(Rule::B1);
+    is_younger_than_lease && !is_suspect
 }

@@ -42,7 +42,10 @@ impl<E: Engine> Peer<E> {
             read.id = tracing::field::Empty
         );
         let _entered = span.enter();
-        let trace = ctx.tracer.context_of(&span).or(command.trace);
+
+        // A lease renewal leaves the trace of its heartbeat round to the first read that joins it.
+        let is_renewal = command.callback.is_none();
+        let trace = ctx.tracer.context_of(&span).filter(|_| !is_renewal).or(command.trace);
         if let Err(error) = self.pre_read_index() {
             return command.callback.fail(error, self.term());
         }

@@ -6,15 +6,29 @@ use crate::lease::state::RenewedBy;
 use crate::local_reader::delegate::Progress;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
+use crate::peer::read::queue::PENDING_READS;
 use crate::rules::{Rule, fail_point};
+use crate::trace::context::HandOver;
+use crate::trace::spans::{continued_span, enter_function};
 
 impl<E: Engine> Peer<E> {
     /// Renews the lease from the propose time of a confirmed ReadIndex request, not from when its
     /// last read joined (rules L1, B5). A read never renews a suspect lease (rule L5).
     pub(crate) fn renew_lease_by_read(&mut self, ctx: &PollContext<E>, propose_time: Instant) {
         self.end_renewal(ctx);
-        let is_trusted = !self.leader_lease.is_suspect() || !self.rules.holds(Rule::L5a);
-        if self.is_leader() && is_trusted {
+        let span = continued_span!(
+            "renew_lease_by_read",
+            "Peer",
+            "Peer::renew_lease_by_read",
+            ctx,
+            self.lease_traces.renewal.take(),
+            HandOver::ReadIndexRound,
+            PENDING_READS
+        );
+        let _entered = span.enter();
+
+        let is_suspect = self.leader_lease.is_suspect() && self.rules.holds(Rule::L5a);
+        if self.is_leader() && !is_suspect {
             self.maybe_renew_leader_lease(ctx, propose_time, RenewedBy::Read);
         }
     }
@@ -26,6 +40,8 @@ impl<E: Engine> Peer<E> {
         send_at: Instant,
         by: RenewedBy,
     ) {
+        let _span =
+            enter_function!("maybe_renew_leader_lease", "Peer", "Peer::maybe_renew_leader_lease");
         let is_changing = self.is_splitting() || self.is_merging() || self.region().is_in_flashback;
         if is_changing && self.rules.holds(Rule::L11) {
             return;
@@ -41,6 +57,7 @@ impl<E: Engine> Peer<E> {
     /// Marks the lease suspect before sending a message that lets another peer campaign immediately
     /// (rule L6).
     pub(crate) fn suspect_lease(&mut self, ctx: &PollContext<E>) {
+        let _span = enter_function!("suspect_lease", "Peer", "Peer::suspect_lease");
         self.leader_lease.suspect(ctx.monotonic_raw_now());
         self.publish(ctx, Progress::Suspect(true));
     }

@@ -12,13 +12,14 @@
 //! | judge each node and edge | `verdicts.rs`, with `paths.rs` |
 //! | find the calls and steps that it omits | `undrawn.rs` |
 //! | word the results | `findings.rs` |
-//! | add the figures to the author's text, or to a picture | `figures.rs`, `picture.rs` |
-//! | offer that as the released API, fix a DOT file, and join several charts | `check/`, `merge.rs` |
+//! | add the figures to the author's text, or to a picture | `figures.rs`, `picture.rs`, `logged.rs` |
+//! | fix a DOT file, and join several charts | `check/`, `merge.rs` |
 
 pub mod check;
 mod evidence;
 mod figures;
 mod findings;
+pub mod logged;
 pub mod merge;
 mod model;
 mod names;

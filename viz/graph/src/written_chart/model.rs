@@ -1,13 +1,13 @@
 //! What a check needs of a chart in any language: its nodes and edges, with their lines and their meanings.
 
-use crate::graph::flow_graph::{EdgeKind, FlowGraph};
-use crate::input::chart::{Chart, ChartEdge, ChartNode};
+use crate::graph::flow_graph::FlowGraph;
+use crate::input::chart::{Chart, ChartNode};
 
 /// One chart of a file.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct WrittenChart {
-    /// Its nodes and edges, as the released functions take them.
+    /// Its nodes and edges.
     pub chart: Chart,
     /// The line of its file on which it starts, from 1.
     pub line: usize,
@@ -15,7 +15,7 @@ pub struct WrittenChart {
     pub(super) nodes: Vec<WrittenNode>,
     pub(super) edges: Vec<WrittenEdge>,
     /// The chart as its author drew it.
-    pub(super) picture: Option<FlowGraph>,
+    pub(super) picture: FlowGraph,
 }
 
 /// What a [`ChartNode`] lacks.
@@ -92,26 +92,4 @@ impl WrittenChart {
 
 pub(super) fn has_class(node: &ChartNode, class: &str) -> bool {
     node.classes.iter().any(|own| own == class)
-}
-
-impl From<&Chart> for WrittenChart {
-    /// A chart without a text has no lines, and says of each edge whether it is a call.
-    fn from(chart: &Chart) -> WrittenChart {
-        let node = |node: &ChartNode| {
-            let label = (node.title != node.name).then(|| node.title.clone());
-            WrittenNode { label: Vec::from_iter(label), ..WrittenNode::default() }
-        };
-        let edge = |edge: &ChartEdge| {
-            let meaning = if edge.kind == EdgeKind::Call { Meaning::Call } else { Meaning::Dashed };
-            WrittenEdge { from: edge.from, to: edge.to, line: 0, meaning, has_label: false }
-        };
-
-        WrittenChart {
-            chart: chart.clone(),
-            line: 0,
-            nodes: chart.boxes.iter().map(node).collect(),
-            edges: chart.arrows.iter().map(edge).collect(),
-            picture: None,
-        }
-    }
 }

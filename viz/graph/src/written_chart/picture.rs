@@ -14,7 +14,7 @@ impl WrittenChart {
     /// Returns the chart as its author drew it, with the figures in its nodes. A contradiction is red, and an
     /// undrawn call is added in blue.
     pub fn picture(&self, findings: &Findings) -> FlowGraph {
-        let mut graph = self.picture.clone().unwrap_or_else(|| FlowGraph::from(&self.chart));
+        let mut graph = self.picture.clone();
         let ids: HashMap<String, NodeId> =
             graph.nodes().map(|(id, it)| (it.identity.clone(), id)).collect();
 

@@ -94,7 +94,7 @@ pub(super) fn request_name(recorded: &str) -> &str {
     }
 }
 
-/// Whether a display name denotes background work of a Raft thread.
+/// Whether a display name denotes background work of a store: a poll round, or a lease renewal.
 pub(super) fn is_background(name: &str) -> bool {
-    name == "collect_ready"
+    matches!(name, "collect_ready" | "maybe_renew_lease_advance")
 }

@@ -228,6 +228,19 @@ impl Entry {
     }
 }
 
+/// Says what the dashed edges of a tree lead to.
+fn data_caption(graph: &FlowGraph) -> &'static str {
+    let dashed = graph.edges().filter(|(.., edge)| edge.kind == EdgeKind::Data);
+    let (outcomes, others): (Vec<_>, Vec<_>) =
+        dashed.partition(|(_, _, to, _)| graph.node(*to).kind == NodeKind::Case);
+
+    match (outcomes.is_empty(), others.is_empty()) {
+        (true, _) => "data or hand-off",
+        (false, true) => "outcome",
+        (false, false) => "outcome, data or hand-off",
+    }
+}
+
 /// Returns entries only for elements that occur in this chart.
 fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
     let mut entries = Vec::new();
@@ -285,6 +298,9 @@ fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
             if is_tree && graph.nodes().all(|(_, node)| node.kind == NodeKind::Function) =>
         {
             [(EdgeKind::Call, "call"), (EdgeKind::Data, "hand-off")]
+        }
+        ChartKind::Flow if is_tree => {
+            [(EdgeKind::Call, "call"), (EdgeKind::Data, data_caption(graph))]
         }
         ChartKind::Flow => [(EdgeKind::Call, "call"), (EdgeKind::Data, "data or hand-off")],
         ChartKind::Time => {

@@ -1,4 +1,4 @@
-//! Checks a chart against the source code and a recorded run, and lists the differences.
+//! The options of a check of a chart against source code and a recorded run, and the differences that it lists.
 //!
 //! A node is looked up by `code`, else `id`, else its label or its DOT name. It may be a function, type, variant,
 //! field or constant; a node of class `external` is outside the source. An edge from a function must be backed by
@@ -12,11 +12,6 @@ mod fix;
 use std::fmt;
 
 pub use fix::{Fixed, fix};
-
-use crate::graph::flow_graph::FlowGraph;
-use crate::input::chart::Chart;
-use crate::input::from_source::SourceGraph;
-use crate::written_chart::{Evidence, Run, WrittenChart};
 
 /// Options of a chart check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -138,16 +133,4 @@ pub struct CheckReport {
     pub arrows: usize,
     /// Number of edges that are neither confirmed nor contradicted.
     pub not_checked: usize,
-}
-
-/// Checks `chart` against the code and, if given, against a recorded run.
-pub fn check(
-    chart: &Chart,
-    source: &SourceGraph,
-    run: Option<&FlowGraph>,
-    options: CheckOptions,
-) -> CheckReport {
-    let run = run.map(Run::from);
-    let evidence = Evidence::of_graph(Some(source), run.as_ref());
-    WrittenChart::from(chart).check(&evidence, options).report
 }

@@ -197,9 +197,7 @@ impl<'a> InCode<'a> {
             unresolved.chain(body.external.iter().copied()).any(|name| SENDS.contains(&name))
         });
 
-        let receives = |function: &usize| {
-            self.code.outlines.is_none_or(|outlines| outlines.functions[*function].has_receiver)
-        };
+        let receives = |function: &usize| self.code.outlines.functions[*function].has_receiver;
         sends && self.code.above(heads, usize::MAX).iter().any(receives)
     }
 

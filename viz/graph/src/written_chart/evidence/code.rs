@@ -7,7 +7,7 @@ use raftlens_source::internal::outline::Outlines;
 
 use crate::graph::spelling::{has_same_words, letters};
 use crate::input::from_source::aliases::{find_data, find_functions};
-use crate::input::from_source::{Call, NameKind, SourceGraph, Unresolved, flow};
+use crate::input::from_source::{Call, NameKind, SourceGraph, Unresolved};
 use crate::written_chart::names::last_segment;
 
 /// An item of the source.
@@ -22,7 +22,7 @@ pub(crate) enum Item {
 /// A source, indexed by name and by function.
 pub(crate) struct Code<'s> {
     pub(super) graph: &'s SourceGraph,
-    pub(super) outlines: Option<&'s Outlines>,
+    pub(super) outlines: &'s Outlines,
     /// The files and directories that it was read from, if they are known.
     pub(super) paths: &'s [PathBuf],
     /// By the letters of their names, with and without their types.
@@ -42,7 +42,7 @@ pub(super) struct CodeBody<'s> {
 }
 
 impl<'s> Code<'s> {
-    pub(super) fn new(graph: &'s SourceGraph, outlines: Option<&'s Outlines>) -> Code<'s> {
+    pub(super) fn new(graph: &'s SourceGraph, outlines: &'s Outlines) -> Code<'s> {
         let mut bodies = vec![CodeBody::default(); graph.functions.len()];
         for call in &graph.calls {
             let declared = call.declared.filter(|declared| *declared != call.to);
@@ -99,14 +99,10 @@ impl<'s> Code<'s> {
             return found;
         }
 
-        let Some(outlines) = self.outlines else {
-            return flow::find_functions(self.graph, name)
-                .into_iter()
-                .map(Item::Function)
-                .collect();
-        };
-        found.extend(find_functions(self.graph, outlines, name).into_iter().map(Item::Function));
-        for real_name in find_data(self.graph, outlines, name) {
+        found.extend(
+            find_functions(self.graph, self.outlines, name).into_iter().map(Item::Function),
+        );
+        for real_name in find_data(self.graph, self.outlines, name) {
             let items = self.with_same_words(&real_name).into_iter();
             found.extend(items.filter(|item| self.name(*item) == real_name));
         }

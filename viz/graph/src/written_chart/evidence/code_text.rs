@@ -70,30 +70,22 @@ impl Code<'_> {
         if search.prefixes.is_empty() {
             return;
         }
-        for (file, text) in self.outlines.iter().flat_map(|outlines| &outlines.texts) {
+        for (file, text) in &self.outlines.texts {
             search.read(file);
             search.read(text);
         }
 
-        let graph = self.graph;
-        graph.functions.iter().for_each(|function| search.read(&function.module));
-        if self.outlines.is_none() {
-            self.items().for_each(|item| search.read(self.name(item)));
-            graph.external.iter().for_each(|call| search.read(&call.name));
-            graph.unresolved.iter().for_each(|call| search.read(&call.text));
-        }
+        self.graph.functions.iter().for_each(|function| search.read(&function.module));
     }
 
     /// Whether the body of one of `functions` has a name.
     pub(super) fn is_written_in(&self, functions: &[usize], name: &str) -> bool {
-        let Some(outlines) = self.outlines else { return false };
-
         let mut search = CodeTextSearch::new([name]);
         for &function in functions {
-            let Some(text) = outlines.texts.get(&self.graph.functions[function].file) else {
+            let Some(text) = self.outlines.texts.get(&self.graph.functions[function].file) else {
                 continue;
             };
-            search.read(&SourceText::new(text).code(outlines.functions[function].body));
+            search.read(&SourceText::new(text).code(self.outlines.functions[function].body));
         }
         search.has_found(name)
     }

@@ -13,7 +13,6 @@ pub use run::Run;
 
 use std::path::PathBuf;
 
-use crate::input::from_source::SourceGraph;
 use crate::input::from_source::call_flow::SourceModel;
 use code::Code;
 
@@ -27,7 +26,7 @@ pub struct Evidence<'a> {
 impl<'a> Evidence<'a> {
     /// Indexes a source, if there is one.
     pub fn new(source: Option<&'a SourceModel>, run: Option<&'a Run>) -> Evidence<'a> {
-        let code = source.map(|model| Code::new(model.graph(), Some(model.outlines())));
+        let code = source.map(|model| Code::new(model.graph(), model.outlines()));
         Evidence { code, run }
     }
 
@@ -38,11 +37,6 @@ impl<'a> Evidence<'a> {
             code.paths = paths;
         }
         self
-    }
-
-    /// Like [`Evidence::new`], for a call graph without its text.
-    pub(crate) fn of_graph(source: Option<&'a SourceGraph>, run: Option<&'a Run>) -> Evidence<'a> {
-        Evidence { code: source.map(|graph| Code::new(graph, None)), run }
     }
 }
 

@@ -6,7 +6,7 @@ use raftlens_model::TraceSet;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::pod_names::workload;
 
-use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeKind};
+use crate::graph::flow_graph::NodeKind;
 use crate::graph::latency::Latency;
 use crate::graph::span_source::SpanSource;
 use crate::graph::spelling::key;
@@ -139,35 +139,5 @@ impl Run {
     pub(super) fn is_event(&self, context: usize) -> bool {
         let operation = self.operation(context);
         operation.outer.is_some() || operation.node.kind != NodeKind::Function
-    }
-}
-
-impl From<&FlowGraph> for Run {
-    /// Each node of a measured graph is one context.
-    fn from(graph: &FlowGraph) -> Run {
-        let mut run = Run::default();
-        for (id, node) in graph.nodes() {
-            let mut operation = Operation::default();
-            operation.node = node.clone();
-            run.operations.push(operation);
-
-            let (calls, latency) = (node.calls, node.latency.clone());
-            let operation = id.index();
-            run.contexts.push(RunContext {
-                operation,
-                is_root: true,
-                calls,
-                latency,
-                ..RunContext::default()
-            });
-        }
-
-        for (_, from, to, edge) in graph.edges() {
-            let is_call = edge.kind == EdgeKind::Call;
-            let callee = RunCallee { context: to.index(), count: edge.count, is_call };
-            run.contexts[from.index()].callees.push(callee);
-            run.contexts[to.index()].is_root = false;
-        }
-        run.indexed()
     }
 }

@@ -37,8 +37,7 @@ impl MissingName<'_> {
 impl Code<'_> {
     /// Returns the first place, in `file` if given, at which the reader may have missed items.
     pub(super) fn gap(&self, file: Option<&str>) -> Option<&SkippedSource> {
-        let generators = self.outlines.iter().flat_map(|outlines| &outlines.generators);
-        let mut gaps = self.graph.left_out.iter().chain(generators);
+        let mut gaps = self.graph.left_out.iter().chain(&self.outlines.generators);
         gaps.find(|gap| file.is_none_or(|file| is_same_file(&gap.file, file)))
     }
 
@@ -70,7 +69,7 @@ impl Code<'_> {
 
     /// Returns the files in the directories of the source that may be code, and that the reader has not read.
     fn unread_files(&self) -> Vec<PathBuf> {
-        let read = self.outlines.iter().flat_map(|outlines| outlines.texts.keys());
+        let read = self.outlines.texts.keys();
         let read: HashSet<PathBuf> =
             read.filter_map(|file| fs::canonicalize(&**file).ok()).collect();
 

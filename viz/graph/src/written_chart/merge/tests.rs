@@ -1,10 +1,14 @@
-//! Tests of merging: the presence of each node and edge in each view, and the merged drawing.
+//! Tests of merging charts that were checked against a source.
 
 use std::collections::BTreeMap;
 use std::fs;
 
 use super::*;
-use crate::graph::flow_graph::EdgeKind;
+use crate::DotOptions;
+use crate::from_source::SourceModel;
+use crate::graph::provenance::Provenance;
+use crate::written_chart::check::CheckOptions;
+use crate::written_chart::{ChartFile, Evidence};
 
 const CHART: &str = r#"digraph c {
     subgraph "cluster_Peer" { label="Peer";
@@ -34,24 +38,18 @@ impl Peer {
 }
 ";
 
-fn run() -> FlowGraph {
-    let mut run = FlowGraph::new("run");
-    let mut add = |identity: &str, calls: u64| {
-        run.add_node(FlowNode { identity: identity.to_owned(), calls, ..FlowNode::default() })
-    };
-    let (a, b) = (add("Peer::propose", 3), add("Peer::inspect", 3));
-    let (e, x) = (add("Policy::Index", 3), add("Peer::elsewhere", 9));
-    let c = add("Peer::read_local", 1);
-    for (from, to, count) in [(a, b, 3), (b, e, 3), (a, x, 9), (b, c, 1)] {
-        run.add_edge(from, to, FlowEdge { count, ..FlowEdge::new(EdgeKind::Call) });
-    }
-    run
-}
+/// Checks some DOT charts against `SOURCE`, and merges them.
+fn merged(charts: &[&str]) -> FlowGraph {
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("lib.rs"), SOURCE).unwrap();
+    let source = SourceModel::read(&[directory.path().to_owned()]).unwrap();
+    let evidence = Evidence::new(Some(&source), None);
 
-fn source() -> SourceGraph {
-    let dir = tempfile::tempdir().unwrap();
-    fs::write(dir.path().join("lib.rs"), SOURCE).unwrap();
-    SourceGraph::read(&[dir.path().to_owned()]).unwrap()
+    let read = |text: &&str| ChartFile::read(text, &DotOptions::default()).unwrap().charts;
+    let charts = Vec::from_iter(charts.iter().flat_map(read));
+    let findings =
+        Vec::from_iter(charts.iter().map(|chart| chart.check(&evidence, CheckOptions::default())));
+    merge_checked("", &charts, &findings)
 }
 
 fn drawn(graph: &FlowGraph) -> BTreeMap<String, Provenance> {
@@ -64,47 +62,8 @@ fn drawn(graph: &FlowGraph) -> BTreeMap<String, Provenance> {
 }
 
 #[test]
-fn each_element_records_which_views_contain_it() {
-    let chart = Chart::parse(CHART).unwrap();
-    let (source, run) = (source(), run());
-    let documented = std::slice::from_ref(&chart);
-    let views = Views { documented, source: Some(&source), run: Some(&run) };
-    let graph = merge("three views", &views);
-    use Provenance::{CodeOnly, Gone, Undocumented, Unsaid};
-    let expected = [
-        ("Peer::bound", Unsaid),
-        ("Peer::inspect", Unsaid),
-        ("Peer::old_name", Gone),
-        ("Peer::propose", Unsaid),
-        ("Peer::read_local", Unsaid),
-        ("Policy::Local", Unsaid),
-        ("Raft::in_lease", Unsaid),
-        ("inspect -> Policy::Local", Unsaid),
-        ("inspect -> bound", Unsaid),
-        ("inspect -> in_lease", Unsaid),
-        ("inspect -> read_local", Undocumented),
-        ("propose -> inspect", Unsaid),
-        ("propose -> old_name", Gone),
-        ("propose -> read_local", Unsaid),
-        ("read_local -> inspect", CodeOnly),
-    ];
-    let expected: BTreeMap<String, Provenance> =
-        expected.into_iter().map(|(name, item)| (name.to_owned(), item)).collect();
-    assert_eq!(drawn(&graph), expected);
-    let propose = graph.find_identity("Peer::propose").unwrap();
-    assert_eq!(graph.node(propose).calls, 3);
-    let counts: u64 = graph.edges().map(|(.., edge)| edge.count).sum();
-    assert_eq!(counts, 4, "what no chart shows is left out");
-}
-
-#[test]
-fn omitted_views_mark_nothing_as_absent() {
-    let chart = Chart::parse(CHART).unwrap();
-    let documented = std::slice::from_ref(&chart);
-    let alone = merge("", &Views { documented, source: None, run: None });
-    assert!(drawn(&alone).values().all(|provenance| *provenance == Provenance::Unsaid));
-    let source = source();
-    let graph = merge("", &Views { documented, source: Some(&source), run: None });
+fn only_what_the_source_contradicts_or_adds_is_marked() {
+    let graph = merged(&[CHART]);
     let authored: Vec<_> =
         drawn(&graph).into_iter().filter(|(_, item)| *item != Provenance::Unsaid).collect();
     assert_eq!(
@@ -119,14 +78,8 @@ fn omitted_views_mark_nothing_as_absent() {
 
 #[test]
 fn charts_with_shared_nodes_are_merged() {
-    let one = Chart::parse(CHART).unwrap();
-    let two = Chart::parse(
-        r#"digraph d { a [id="Peer::read_local"]; b [id="Peer::inspect"]; a -> b [class="call"]; }"#,
-    )
-    .unwrap();
-    let source = source();
-    let views = Views { documented: &[one, two], source: Some(&source), run: None };
-    let graph = merge("", &views);
+    let other = r#"digraph d { a [id="Peer::read_local"]; b [id="Peer::inspect"]; a -> b [class="call"]; }"#;
+    let graph = merged(&[CHART, other]);
     assert_eq!((graph.node_count(), graph.edge_count()), (7, 7));
     assert_eq!(drawn(&graph)["read_local -> inspect"], Provenance::Unsaid);
 }

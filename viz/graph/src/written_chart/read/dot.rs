@@ -57,7 +57,7 @@ pub(super) fn read(
     let labels = Vec::from_iter(authored.nodes().map(|(_, node)| DotLabel::new(node)));
     let labels = Labels::Dot { labels, macros: source.macros.clone() };
     let end = end_of_statements(text, &source, &document);
-    let picture = Some(from_dot::restore_call_tree(&document, authored));
+    let picture = from_dot::restore_call_tree(&document, authored);
 
     let mut skipped = Vec::new();
     if document.more_graphs > 0 {

@@ -29,7 +29,7 @@ pub(super) fn read(text: &str, budget: &mut Budget) -> Result<Parsed, BlockError
     let chart = Chart { name: title.clone(), title, boxes, arrows };
 
     Ok(Parsed {
-        chart: WrittenChart { chart, line: 1, nodes, edges, picture: Some(picture) },
+        chart: WrittenChart { chart, line: 1, nodes, edges, picture },
         end: Some(text.trim_ascii_end().len()),
         skipped: flowchart
             .skipped_lines

@@ -123,13 +123,9 @@ fn a_chart_saved_as_dot_is_the_same_picture_and_passes_the_check() {
                 .contains("#123456")
         );
 
-        let report = crate::internal::check::check(
-            &crate::internal::Chart::parse(&dot).unwrap(),
-            model.graph(),
-            None,
-            Default::default(),
-        );
-        assert_eq!(report.faults, []);
+        let file = crate::internal::ChartFile::read(&dot, &Default::default()).unwrap();
+        let evidence = crate::internal::Evidence::new(Some(&model), None);
+        assert_eq!(file.charts[0].check(&evidence, Default::default()).report.faults, []);
     }
 }
 

@@ -19,9 +19,9 @@ impl ChartBuilder<'_> {
 
         let is_hand_off = arrivals.are_most(arrivals.hand_offs);
 
-        // The way to a branch is drawn as the flow of control that it is.
-        let is_branch = operation.node.kind == NodeKind::Case;
-        let kind = if is_hand_off || operation.is_data && !is_branch {
+        // Nothing calls an outcome.
+        let is_outcome = operation.node.kind == NodeKind::Case;
+        let kind = if is_hand_off || operation.is_data || is_outcome {
             EdgeKind::Data
         } else {
             EdgeKind::Call
