@@ -46,7 +46,11 @@ impl GeneratedChart {
         };
 
         if !missing.is_empty() {
-            note!("{}: not drawn, since the run has no span of {}", self.name, missing.join(", "));
+            note!(
+                "{}: left out the steps without a span in this run, such as {}",
+                self.name,
+                missing.join(", ")
+            );
         }
         Ok(graph)
     }

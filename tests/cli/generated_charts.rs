@@ -53,9 +53,20 @@ fn a_name_draws_its_recipe_with_the_counts_of_the_run() {
 
     // No read got as far as the lease.
     assert!(!counts.contains_key("RequestPolicy::ReadLocal"));
-    assert!(messages.contains("no span of") && messages.contains("RequestPolicy::ReadLocal"));
+    assert!(messages.contains("left out") && messages.contains("RequestPolicy::ReadLocal"));
 
     assert_eq!(draw(run.path(), "--chart inspect --trace script.otlp.jsonl").0, svg);
+}
+
+#[test]
+fn steps_that_take_no_simulated_time_stand_in_the_order_of_the_code() {
+    let run = recorded(SCRIPT);
+    let (dot, _) = draw(run.path(), "script.otlp.jsonl --chart read_index -f dot");
+
+    let steps =
+        ["Peer::pre_read_index", "ReadIdGen::new_v4", "RawNode::read_index", "ReadIndexRequest"];
+    let edges = steps.map(|step| dot.find(&format!("\"Peer::read_index\" -> \"{step}\"")).unwrap());
+    assert!(edges.is_sorted(), "{dot}");
 }
 
 #[test]
@@ -73,11 +84,11 @@ fn a_renewal_and_a_transfer_each_have_their_chart() {
 
     let (svg, messages) = draw(run.path(), "script.otlp.jsonl --chart renew_lease");
     let counts = calls(&svg);
-    assert!(counts["Lease::renew"] > 0 && !messages.contains("not drawn"), "{messages}");
+    assert!(counts["Lease::renew"] > 0 && !messages.contains("left out"), "{messages}");
     assert_eq!(counts["Lease::renew"], counts["LocalReader::maybe_renew_lease_advance"]);
 
     let (svg, messages) = draw(run.path(), "script.otlp.jsonl --chart transfer_leader");
-    assert!(!messages.contains("not drawn"), "{messages}");
+    assert!(!messages.contains("left out"), "{messages}");
     for step in ["Peer::suspect_lease", "Lease::expire", "Lease::renew"] {
         assert_eq!(calls(&svg)[step], 1, "{step}");
     }
@@ -91,7 +102,7 @@ fn a_log_gives_its_times_to_the_generated_chart() {
     assert_eq!((counts["RaftKv::async_snapshot"], counts["LocalReader::redirect"]), (7, 0));
     assert!(svg.contains("no data in the log") && svg.contains("lease.inspect(snapshot_at)"));
     assert!(!svg.contains("traversed"), "it has figures of another run");
-    assert!(messages.contains("the log has timings for RaftKv::async_snapshot"), "{messages}");
+    assert!(messages.contains("the log has total times for RaftKv::async_snapshot"), "{messages}");
 }
 
 #[test]

@@ -97,7 +97,7 @@ impl<E: Engine> Peer<E> {
             ctx,
             self.end_lease_traces(role),
             HandOver::Message,
-            "Ready.ss"
+            "SoftState of a Ready"
         );
         let _entered = span.enter();
 

@@ -85,7 +85,7 @@ fn report_log_coverage(graph: &FlowGraph, timings: &TraceSet) {
     let without_data = graph.node_count() - known.len();
     let timings = if timings.is_empty() { "no node".to_owned() } else { timings.join(", ") };
     note!(
-        "the log has timings for {timings}; no data for {}",
+        "the log has total times for {timings}; no data for {}",
         figures::count(without_data, "node")
     );
 }

@@ -45,8 +45,8 @@ pub(crate) enum NoReplay {
     #[error("the recording is a sample, or its recorder dropped traces, so its load is unknown")]
     Sample,
     #[error(
-        "the recording lacks the settings of its stores, which they record from version 0.2.0 on \
-         when they start and stop"
+        "the recording lacks the settings of its stores; a cluster and `sim --script` record them, \
+         but not `sim --seeds` or a version before 0.2.0"
     )]
     NoSettings,
     #[error("the recording has no message between stores, so the time of a round trip is unknown")]

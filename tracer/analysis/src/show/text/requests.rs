@@ -120,7 +120,7 @@ impl Text<'_> {
 
         if !found.iter().any(|finding| finding.is_current()) {
             if budget.has_baseline {
-                document.blank().paragraph("Nothing is new against the baseline.");
+                document.blank().paragraph("There is no new finding against the baseline.");
             } else if by_cause.is_some() && budget.slow > 0 {
                 document.blank().paragraph("There is no finding: the traces do not show why.");
             }

@@ -51,7 +51,7 @@ impl Text<'_> {
                 document.paragraph(self.analysis.slow_rule(Section::Store, first));
             }
             if lead.is_none() && first.has_baseline {
-                document.paragraph("Nothing is new against the baseline.");
+                document.paragraph("There is no new finding against the baseline.");
             } else if lead.is_none() {
                 document.paragraph("There are no slow or failed requests.");
             }

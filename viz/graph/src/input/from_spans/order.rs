@@ -39,12 +39,18 @@ pub(super) fn usual_order(
     // For each call: those that it precedes with their margins, and the sum of the margins against it.
     let mut later = vec![Vec::new(); count];
     let mut against = vec![0_u128; count];
+    let mut neighbours = vec![Neighbours::default(); count];
     for (&(first, second), own) in &votes {
         let margin = own.saturating_sub(votes.get(&(second, first)).copied().unwrap_or(0));
+        if margin == 0 {
+            continue;
+        }
+        neighbours[first].next.push(second);
+        neighbours[second].previous.push(first);
 
-        // A retry takes one branch after another, which says nothing about their order in the code.
-        let has_lines = [first, second].iter().all(|call| !in_source[*call].is_empty());
-        if margin >= if has_lines { PROVEN_MARGIN } else { 1 } {
+        // Equal starts must not overrule the source, not even through a third call that has no line.
+        let has_line = [first, second].iter().any(|call| !in_source[*call].is_empty());
+        if margin >= PROVEN_MARGIN || !has_line {
             later[first].push((second, margin));
         }
     }
@@ -60,12 +66,7 @@ pub(super) fn usual_order(
         }
     }
 
-    // An event has no line, so it stands with the first call that follows it.
-    let source_position = |id: usize| {
-        let next = later[id].iter().map(|(next, _)| &in_source[*next]).filter(|it| !it.is_empty());
-        next.min().filter(|_| in_source[id].is_empty()).unwrap_or(&in_source[id])
-    };
-    let in_source = Vec::from_iter((0..count).map(source_position));
+    let in_source = Vec::from_iter((0..count).map(|id| neighbours[id].position(id, in_source)));
 
     // Calls without a predecessor come first. A cycle of majorities is broken where they are smallest.
     let key = |id: usize, against: &[u128]| (against[id], in_source[id], positions[id], id);
@@ -83,6 +84,27 @@ pub(super) fn usual_order(
         }
     }
     order
+}
+
+/// The calls that most runs have before and after one call.
+#[derive(Clone, Default)]
+struct Neighbours {
+    previous: Vec<CallId>,
+    next: Vec<CallId>,
+}
+
+impl Neighbours {
+    /// Returns the position in the source of their call. One without a line, such as an event, stands with the
+    /// first call that follows it, or else with the last before it.
+    fn position<'a>(&self, call: CallId, in_source: &'a [Vec<usize>]) -> &'a [usize] {
+        if !in_source[call].is_empty() {
+            return &in_source[call];
+        }
+
+        let next = self.next.iter().map(|it| &in_source[*it]).filter(|it| !it.is_empty()).min();
+        let previous = self.previous.iter().map(|it| &in_source[*it]).max();
+        next.or(previous).unwrap_or(&in_source[call])
+    }
 }
 
 fn tally(runs: impl Iterator<Item = (RankedCalls, u64)>, count: usize) -> Tally {
@@ -147,5 +169,12 @@ mod tests {
         assert_eq!(sorted(0, [vec![10], vec![20]]), [0, 1]);
         assert_eq!(sorted(0, [vec![], vec![]]), [1, 0]);
         assert_eq!(sorted(1, [vec![10], vec![20]]), [1, 0]);
+    }
+
+    #[test]
+    fn a_call_without_a_line_between_equal_starts_does_not_overrule_the_source() {
+        let run = vec![(2, 0), (1, 0), (0, 0), (3, 0)];
+        let in_source = [vec![10], vec![], vec![20], vec![]];
+        assert_eq!(usual_order([(run, 1)].into_iter(), &in_source, None), [1, 0, 2, 3]);
     }
 }
