@@ -38,7 +38,7 @@ const COMMANDS: [(&str, &str); 22] = [
     ("diff-requests", "diff one.jsonl other.jsonl"),
     ("convert", "convert run/seed-1.otlp.jsonl -o out.jaeger.json"),
     ("check-trace", "check --trace run/seed-1.otlp.jsonl"),
-    ("check", "check $REPO/dot --source $REPO/core/src"),
+    ("check", "check chart.dot --source lib.rs"),
     ("draw", "draw --source $REPO/tracer/http/src --by module"),
 ];
 
@@ -88,6 +88,11 @@ fn write_inputs(directory: &Path) {
     ] {
         format::write_file(&traces, &directory.join(name), Format::OtlpJsonLines).unwrap();
     }
+
+    // The source confirms two nodes and an edge, and knows nothing of the third node.
+    let chart = r#"digraph { put -> append; user [label="A user asks"]; user -> put }"#;
+    fs::write(directory.join("chart.dot"), chart).unwrap();
+    fs::write(directory.join("lib.rs"), "pub fn put() { append() } fn append() {}").unwrap();
 }
 
 /// Adds `path: type` for every value below `value`. A null only shows that the field exists.

@@ -1,10 +1,13 @@
 //! The invariants of the reader of hand-written charts for arbitrary bytes. Shared by the fuzz target and the
 //! `fuzz_seeds` test, which needs no fuzzer.
 
+use std::collections::BTreeSet;
+
+use raftlens_graph::DotOptions;
 use raftlens_graph::internal::check::CheckOptions;
 use raftlens_graph::internal::{ChartFile, Evidence, Run};
-use raftlens_graph::{DotOptions, FlowGraph, FlowNode};
 use raftlens_model::internal::text::with_line_feeds;
+use raftlens_model::{Resource, Span, SpanId, TraceId, TraceSet};
 
 /// The name of the target, and of its directory of seeds.
 pub const TARGET: &str = "chart";
@@ -41,19 +44,22 @@ pub fn read(bytes: &[u8]) {
 /// Returns a file with the figures of a run that has a span for each label.
 pub fn with_figures(bytes: &[u8], name: &str) -> Option<Vec<u8>> {
     let file = parse(bytes, name)?;
-    let mut graph = FlowGraph::new("");
-    for node in file.charts.iter().flat_map(|chart| &chart.chart.boxes) {
-        for name in [&node.title, &node.id] {
-            let mut span = FlowNode { identity: name.clone(), calls: 1, ..FlowNode::default() };
-            span.latency.record(1_000);
-            if graph.find_identity(name).is_none() {
-                graph.add_node(span);
-            }
-        }
-    }
+    let nodes = file.charts.iter().flat_map(|chart| &chart.chart.boxes);
+    let names = BTreeSet::from_iter(nodes.flat_map(|node| [&node.title, &node.id]));
 
-    let run = Run::from(&graph);
-    let evidence = Evidence::new(None, Some(&run));
+    let spans = (1_u64..).zip(names).map(|(id, name)| Span {
+        trace_id: TraceId(id.into()),
+        span_id: SpanId(id),
+        name: name.as_str().into(),
+        start_ns: id * 2_000,
+        end_ns: id * 2_000 + 1_000,
+        ..Span::default()
+    });
+    let traces = TraceSet { resources: vec![Resource::default()], spans: spans.collect() };
+
+    // A file without nodes has no run.
+    let run = Run::new(&traces, None).ok();
+    let evidence = Evidence::new(None, run.as_ref());
     let findings =
         Vec::from_iter(file.charts.iter().map(|it| it.check(&evidence, CheckOptions::default())));
     file.with_figures(&findings).map(String::into_bytes)
