@@ -12,6 +12,7 @@ mod branches;
 pub(crate) mod comments;
 mod condition_labels;
 mod dispatch;
+mod entry;
 mod error;
 mod fields;
 mod gaps;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use super::program::WRAPPERS;
 use super::relevance::Noise;
-use crate::call_tree::names::parse;
 use crate::graph::stated_edge::StatedEdge;
+use crate::input::from_source::call_flow::entry::parse;
 
 /// Default node limit. The largest hand-drawn charts of TiKV's read path have about 25 functions, and a
 /// draft needs about a quarter more nodes for their repeated calls.

@@ -10,7 +10,7 @@ use super::hand_offs::Site;
 use super::names::Pattern;
 use super::program::{Program, ProgramEdge, ProgramNode};
 use super::relevance::Relevance;
-use crate::call_tree::names::{Pick, Written, parse};
+use crate::input::from_source::call_flow::entry::{Pick, Written, parse};
 
 /// A name for the calls of a callee: all of them, those of one caller, or those that a pick chooses.
 pub(super) struct SiteName<'a> {

@@ -6,9 +6,9 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::Rename;
-use crate::call_tree::names::parse;
 use crate::input::from_source::aliases::ends_with;
 use crate::input::from_source::call_flow::CallFlowError;
+use crate::input::from_source::call_flow::entry::parse;
 
 /// A name of a node, and its bytes in the recipe with any quotes.
 type Mention = (String, Range<usize>);

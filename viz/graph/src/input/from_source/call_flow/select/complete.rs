@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Selection;
-use crate::call_tree::names::parse;
+use crate::input::from_source::call_flow::entry::parse;
 use crate::input::from_source::call_flow::omitted::certain_callees;
 use crate::input::from_source::call_flow::program::{Program, ProgramNode};
 use crate::input::from_source::call_flow::relevance::Noise;

@@ -8,7 +8,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::Selection;
-use crate::call_tree::names::parse;
+use crate::input::from_source::call_flow::entry::parse;
 use crate::input::from_source::call_flow::names::Pattern;
 use crate::input::from_source::call_flow::program::{Program, ProgramEdge, ProgramNode};
 use crate::input::from_source::call_flow::search::{

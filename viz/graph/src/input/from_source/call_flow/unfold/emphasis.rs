@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Call, UnfoldCluster, Unfolder};
-use crate::call_tree::names::UNDER;
 use crate::input::from_source::call_flow::CallFlowError;
+use crate::input::from_source::call_flow::entry::UNDER;
 use crate::input::from_source::call_flow::hand_offs::Site;
 use crate::input::from_source::call_flow::program::{ProgramNode, ProgramRelation};
 use crate::input::from_source::call_flow::site_names::is_under;
