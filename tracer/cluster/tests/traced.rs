@@ -115,9 +115,12 @@ async fn each_read_of_the_client_has_its_engine_read() {
     client.read_once(b"key", ReadFrom::LeaderQuorum).await.unwrap();
 
     let traces = cluster.stop().await.unwrap();
-    let reads = traces.spans.iter().filter(|span| &*span.name == "async_snapshot");
-    let threads = Vec::from_iter(reads.map(|read| read.text("engine.thread")));
-    assert_eq!(threads, [Some("caller"); 3]);
+
+    // A follower that knows no leader yet refuses the first attempt, and then a retry reads the engine.
+    let attempts =
+        traces.spans.iter().filter(|span| matches!(&*span.name, "async_snapshot" | "raft.attempt"));
+    let threads = Vec::from_iter(attempts.filter_map(|attempt| attempt.text("engine.thread")));
+    assert_eq!(threads, ["caller"; 3]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
