@@ -53,3 +53,17 @@ fn cargo_test_reuses_the_analysis_of_the_demo() {
     others.retain(|build| reused.contains(&package(build)));
     assert!(others.is_empty(), "`cargo test` enables more features of {others:#?}");
 }
+
+#[test]
+#[ignore = "long: needs the crates of RocksDB, which `cargo test` does not download"]
+fn rocksdb_changes_no_crate_below_the_store_long_test() {
+    let name = |build: &String| build.split(' ').take(2).collect::<Vec<_>>().join(" ");
+    let plain = builds(&[]);
+    let shared: BTreeSet<String> = plain.iter().map(name).collect();
+
+    // RocksDB's build script has its own copy of bitflags, which nothing else uses on the host.
+    let mut others = &builds(&["--features=rocksdb"]) - &plain;
+    others.retain(|build| shared.contains(&name(build)));
+    others.retain(|build| !build.starts_with("raftlens") && !build.starts_with("bitflags"));
+    assert!(others.is_empty(), "RocksDB enables more features of {others:#?}");
+}
