@@ -7,6 +7,7 @@ import { after, before, test } from "node:test";
 import type { Page } from "playwright-core";
 import { shop } from "./shop.ts";
 import {
+  address,
   drag,
   file,
   folder,
@@ -106,7 +107,7 @@ test("a period stays when earlier spans arrive, and in another time zone", async
 
   await send(endpoint, shop(1000, 2, 1_759_999_990_000).text);
   await received(page, "4,000");
-  const abroad = await visit(page.url(), { timezoneId: "Asia/Kolkata" });
+  const abroad = await visit(await address(page), { timezoneId: "Asia/Kolkata" });
   assert.ok(count > 20 && count < 90, `${count}`);
   assert.equal(await selected(abroad.page), count);
   assert.deepEqual([await text(page, ".found"), await text(abroad.page, ".found")], [words, words]);
@@ -146,7 +147,8 @@ test("each node, lane and finding selects the requests that it counts", async ()
     for (const box of await page.locator(".box").all()) {
       await box.press("Enter");
       const count = await selected(page);
-      const step = new URLSearchParams(new URL(page.url()).hash.slice(1)).get("step") ?? "";
+      const step =
+        new URLSearchParams(new URL(await address(page)).hash.slice(1)).get("step") ?? "";
       // Each request of the shop makes three of these calls.
       assert.equal(
         count * (step === "redis GET" ? 3 : 1),
@@ -247,7 +249,7 @@ test("the keyboard reaches lanes, follows the sort order, and leaves controls al
   await page.keyboard.press("5");
   await page.locator(".breakdown select").press("2");
   await page.locator(".evidence summary").press("Enter");
-  assert.match(page.url(), /tab=breakdown$/);
+  assert.match(await address(page), /tab=breakdown$/);
 
   await page.keyboard.press("1");
   await page.click(".head >> text=Duration");
@@ -289,7 +291,7 @@ test("a message says what is wrong, and a dot opens after a drag", async () => {
 
   await page.fill(FILTER, "");
   await drag(page, [0.2, 0.5], [0.5, 0.5]);
-  for (let y = 0.7; !page.url().includes("request=") && y < 1; y += 0.02)
+  for (let y = 0.7; !(await address(page)).includes("request=") && y < 1; y += 0.02)
     await drag(page, [0.3, y], [0.3, y]);
   await page.waitForSelector(".request .line");
 
@@ -312,7 +314,7 @@ test("a node or a finding replaces the selection, so it selects its whole count"
 
   await page.locator(".answers li > button").first().click();
   await page.waitForFunction(() => location.hash.includes("answer="));
-  assert.doesNotMatch(page.url(), /step=|find=/);
+  assert.doesNotMatch(await address(page), /step=|find=/);
 });
 
 test("a request that took no time has a cell of the heatmap", async () => {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { shop } from "./shop.ts";
-import { file, leave, raftlens, type Served, serve, text, visit } from "./visitor.ts";
+import { address, file, leave, raftlens, type Served, serve, text, visit } from "./visitor.ts";
 
 const made = shop(10_000);
 let path = "";
@@ -133,7 +133,7 @@ test("a request has round ticks, one colour per operation, and a lane per proces
     names.map((it) => it.split(" ")[0]?.trim()),
     ["web", "cart", "stock", "payment"],
   );
-  const opened = page.url();
+  const opened = await address(page);
   await page.locator(".lane button.concurrent").first().click();
   await page.waitForURL((url) => url.href !== opened);
   assert.deepEqual(faults, []);

@@ -92,6 +92,11 @@ export async function text(page: Page, selector: string): Promise<string> {
   return (await page.locator(selector).first().innerText()).replace(/\s+/g, " ").trim();
 }
 
+/** The address after the last action. `page.url()` is a copy, which an event updates later. */
+export function address(page: Page): Promise<string> {
+  return page.evaluate(() => location.href);
+}
+
 /** Drags between two points of an element, given as fractions of its size. */
 export async function drag(
   page: Page,
