@@ -181,6 +181,22 @@ fn short_pauses_add_up_as_under_a_cpu_quota() {
 }
 
 #[test]
+fn a_pause_comes_before_a_slow_link_only_if_it_costs_more() {
+    let first_label = |pause_ms: u64| {
+        let pause = format!("pause all *; run {pause_ms}ms; resume all *; run 50ms");
+        let delay = "slow n1->n2,n3 100ms; repeat 110ms for 2s read n1 k quorum; run 200ms";
+        let commands = format!("repeat 5ms for 300ms read n1 k quorum; {pause}; {delay}");
+
+        let run = Run::new(&script("tick=100ms lease=850ms renew-by-tick=on", &commands));
+        assert_eq!(run.findings.len(), 2, "{}", run.headlines());
+        run.findings[0].label
+    };
+
+    assert_eq!(first_label(300), "quorum_network");
+    assert_eq!(first_label(800), "runtime_stall");
+}
+
+#[test]
 fn noise_changes_neither_the_store_nor_the_period_of_a_fault() {
     let pause = |store: u64, ms: u64| {
         format!(

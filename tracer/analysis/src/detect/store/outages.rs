@@ -54,15 +54,7 @@ pub(super) fn add(findings: &mut Vec<Finding>, all: &[Outage]) {
         let known = findings.iter().position(|finding| is_about(finding, &main));
         let finding = known.map_or_else(|| finding(&main, &outages), |at| findings.remove(at));
 
-        // A request that arrived at its start would have waited for all of it. A leader holds up all of them.
-        let length_ns = length(&main.fault.period);
-        let shorter = findings.iter().position(|other| {
-            if other.impact.affected == 0 {
-                return other.windows_ns.iter().all(|window| length(window) < length_ns / 2);
-            }
-            let harm_ns = if main.was_leader { other.impact.max_ns } else { other.impact.harm_ns };
-            harm_ns < length_ns
-        });
+        let shorter = findings.iter().position(|other| outweighs(&main, other));
 
         // Failed requests come before a time in which none is known to have failed.
         let failures =
@@ -71,6 +63,26 @@ pub(super) fn add(findings: &mut Vec<Finding>, all: &[Outage]) {
         let position = shorter.into_iter().chain(known).fold(findings.len(), usize::min);
         findings.insert(position, finding);
     }
+}
+
+/// Whether an outage comes before a finding, although no traced request may show its cost.
+fn outweighs(outage: &Outage, other: &Finding) -> bool {
+    let (length_ns, impact) = (length(&outage.fault.period), &other.impact);
+    if impact.affected == 0 {
+        return other.windows_ns.iter().all(|window| length(window) < length_ns / 2);
+    }
+
+    // A request that arrived at its start would have waited for all of it.
+    if impact.harm_ns < length_ns {
+        return true;
+    }
+
+    // A leader holds up every request. At any constant request rate, a fault costs its duration times its
+    // mean delay, and that of an outage is half its length.
+    let windows_ns = other.windows_ns.iter().map(length).fold(0, u64::saturating_add);
+    let lasted_ns = windows_ns.min(impact.excess_ns);
+    let cost = u128::from(lasted_ns) * u128::from(impact.excess_ns / impact.affected);
+    outage.was_leader && impact.max_ns < length_ns && cost < u128::from(length_ns).pow(2) / 2
 }
 
 /// Groups outages by their cause and places, and joins the stalls that several stores had at once.
