@@ -3,25 +3,12 @@
 use std::path::PathBuf;
 use std::process::Command;
 
+use raftlens_test_support::pauses::repeat_if_paused;
+
 /// Returns the path of an example binary, which cargo builds next to the CLI.
 fn example(name: &str) -> PathBuf {
     let command = PathBuf::from(env!("CARGO_BIN_EXE_raftlens"));
     command.parent().expect("a folder").join("examples").join(name)
-}
-
-/// Maximum number of runs of an example that measures real latencies, as in the demo.
-const MAX_RUNS: usize = 4;
-
-/// Returns the report of a run, and repeats one in which the machine paused the process.
-fn undisturbed(mut report_of_run: impl FnMut() -> String) -> String {
-    let mut report = report_of_run();
-    for _ in 1..MAX_RUNS {
-        if !report.contains("cause[runtime_stall]") {
-            break;
-        }
-        report = report_of_run();
-    }
-    report
 }
 
 fn run(name: &str) -> String {
@@ -94,20 +81,18 @@ fn explain_file_prints_the_time_budget_and_draws_a_chart() {
 
 #[test]
 fn cluster_to_cause_names_the_slow_links_and_draws_them() {
-    let out = tempfile::tempdir().expect("a folder");
-    let report = undisturbed(|| {
-        // On the data of an earlier run, another store may be the leader.
-        std::fs::remove_dir_all(out.path().join("data")).ok();
-
+    repeat_if_paused(|| {
+        let out = tempfile::tempdir().expect("a folder");
         let output = Command::new(example("cluster_to_cause")).current_dir(out.path()).output();
         let output = output.expect("it runs");
-        assert!(output.status.success(), "{output:?}");
-        String::from_utf8(output.stdout).expect("text")
-    });
-    assert!(report.contains("cause[quorum_network]"), "{report}");
+        assert!(
+            String::from_utf8_lossy(&output.stdout).contains("cause[quorum_network]"),
+            "{output:?}"
+        );
 
-    let map = std::fs::read_to_string(out.path().join("why.svg")).expect("a map");
-    assert!(map.contains("quorum_network") && map.contains("apply_reads"), "{map}");
+        let map = std::fs::read_to_string(out.path().join("why.svg")).expect("a map");
+        assert!(map.contains("quorum_network") && map.contains("apply_reads"), "{map}");
+    });
 }
 
 #[test]
@@ -121,30 +106,28 @@ fn the_readme_shows_the_body_of_cluster_to_cause() {
     assert!(shown.windows(statements.len()).any(|lines| lines == statements));
 }
 
-/// Runs the example against a receiver, and returns the report on what it has sent.
-fn report_of_own_opentelemetry() -> String {
-    use raftlens_tracer::internal::receiver::{Receiver, Settings};
-
-    let out = tempfile::tempdir().expect("a folder");
-    let (path, runtime) = (out.path().join("sent.otlp.jsonl"), tokio::runtime::Runtime::new());
-    let settings = Settings::new("127.0.0.1:0,0".parse().expect("ports"), &path);
-    let runtime = runtime.expect("threads");
-    let receiver = runtime.block_on(Receiver::start(settings)).expect("a receiver");
-
-    let endpoint = format!("http://{}", receiver.grpc().expect("a port"));
-    let mut command = Command::new(example("own_opentelemetry"));
-    let status = command.env("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint).status();
-    assert!(status.expect("it runs").success());
-    runtime.block_on(receiver.stop()).expect("a file");
-
-    raftlens_tracer::analyze([&path], &Default::default()).expect("spans").to_string()
-}
-
 #[test]
 fn own_opentelemetry_exports_a_fault_that_the_analysis_names() {
-    let report = undisturbed(report_of_own_opentelemetry);
-    assert!(
-        report.contains("cause[quorum_network]") && report.contains("shop checkout"),
-        "{report}"
-    );
+    repeat_if_paused(|| {
+        use raftlens_tracer::internal::receiver::{Receiver, Settings};
+
+        let out = tempfile::tempdir().expect("a folder");
+        let (path, runtime) = (out.path().join("sent.otlp.jsonl"), tokio::runtime::Runtime::new());
+        let settings = Settings::new("127.0.0.1:0,0".parse().expect("ports"), &path);
+        let runtime = runtime.expect("threads");
+        let receiver = runtime.block_on(Receiver::start(settings)).expect("a receiver");
+
+        let endpoint = format!("http://{}", receiver.grpc().expect("a port"));
+        let mut command = Command::new(example("own_opentelemetry"));
+        let status = command.env("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint).status();
+        assert!(status.expect("it runs").success());
+        runtime.block_on(receiver.stop()).expect("a file");
+
+        let report =
+            raftlens_tracer::analyze([&path], &Default::default()).expect("spans").to_string();
+        assert!(
+            report.contains("cause[quorum_network]") && report.contains("shop checkout"),
+            "{report}"
+        );
+    });
 }

@@ -5,6 +5,7 @@
 pub mod edge_case_traces;
 pub mod etcd_metrics;
 pub mod http;
+pub mod pauses;
 pub mod ports;
 pub mod prometheus;
 pub mod realistic_spans;
