@@ -236,7 +236,7 @@ impl ReadModes {
         let renew = "renew the lease while idle (`renew_lease_by_tick`; in a script, `renew-by-tick=on`), with hibernation off";
         match self.rounds.quantile_ns(0.5) {
             Some(round_ns) => format!(
-                "{renew}, and keep it longer than {} and four ticks (`max_leader_lease`; `lease=`)",
+                "{renew}, and keep it longer than both {} and four ticks (`max_leader_lease`; `lease=`)",
                 duration(round_ns.saturating_mul(ROUNDS_PER_LEASE))
             ),
             None => renew.to_owned(),

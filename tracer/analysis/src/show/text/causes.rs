@@ -10,9 +10,6 @@ use crate::show::document::Table;
 /// Causes that get a row without `--verbose`, so that the first finding still fits 24 lines.
 pub const BRIEF_ROWS: usize = 5;
 
-/// Follows the name of a step that is a fact, and no finding.
-const NO_REASON: &str = "the traces do not show why";
-
 /// Ends the headline of a finding in a log that names a wait, and no cause.
 pub const NOT_LOGGED: &str = ", and the log does not show why";
 
@@ -54,6 +51,11 @@ pub fn table(
         );
     }
 
+    // A store's request can have a verdict of its own, although its cause is too small for a finding.
+    let no_reason = match causes.section {
+        Section::Store => "no cause stands out",
+        _ => "the traces do not show why",
+    };
     match (rest.first(), &causes.largest_unexplained) {
         (None, _) => {}
         (Some(row), _) if causes.section == Section::Logs => {
@@ -69,11 +71,11 @@ pub fn table(
         // Without any cause, where the time went is all that there is to say.
         (Some(row), _) if named.is_empty() && row.lost_ns > 0 => {
             match &parts(components, row.lost_ns, |row| row.excess_ns, MOST_PARTS)[..] {
-                [only] => add(row, format!("in {}; {NO_REASON}", only.name)),
+                [only] => add(row, format!("in {}; {no_reason}", only.name)),
                 parts => {
                     let lead = match &causes.largest_unexplained {
                         Some(step) if causes.is_mostly_one_step => {
-                            format!("mostly in {step}; {NO_REASON}:")
+                            format!("mostly in {step}; {no_reason}:")
                         }
                         _ => "no finding; the time was lost in:".to_owned(),
                     };
@@ -87,7 +89,7 @@ pub fn table(
             }
         }
         (Some(row), Some(step)) if causes.is_mostly_one_step => {
-            add(row, format!("mostly in {step}; {NO_REASON}{}", shared(row)))
+            add(row, format!("mostly in {step}; {no_reason}{}", shared(row)))
         }
         (Some(row), Some(step)) => {
             add(row, format!("no finding; the largest part is {step}{}", shared(row)))
