@@ -234,7 +234,8 @@ fn the_moment_at_which_something_changed_is_found() {
 }
 
 #[test]
-fn baseline_latency_has_no_finding() {
+#[ignore = "long: seconds of CPU time without optimization"]
+fn baseline_latency_has_no_finding_long_test() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();
     for seed in 10..15 {

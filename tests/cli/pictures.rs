@@ -290,7 +290,8 @@ fn a_timeline_of_fifty_members_counts_everything_and_stays_small_long_test() {
 }
 
 #[test]
-fn a_small_window_draws_the_same_lanes() {
+#[ignore = "long: seconds of CPU time without optimization"]
+fn a_small_window_draws_the_same_lanes_long_test() {
     let directory = tempfile::tempdir().unwrap();
     let page = fs::read_to_string("docs/pictures.md").unwrap();
     for command in

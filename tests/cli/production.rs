@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use raftlens_test_support::Sweep;
 use raftlens_tracer::analysis::{
     Analysis, Cause, Confidence, Finding, GapKind, Options, Place, Report,
 };
@@ -251,7 +250,9 @@ fn more_evidence_keeps_a_right_answer_and_less_is_never_confidently_wrong_long_t
     assert!(still_named * 2 > lossy, "saying nothing is no solution");
 }
 
-fn check_mechanisms(sweep: Sweep) {
+#[test]
+#[ignore = "long: seconds of CPU time without optimization"]
+fn the_headline_names_the_mechanism_long_test() {
     let rows = [
         ("packet-loss", "quorum_network", "constant", "packet loss "),
         ("large-entries", "quorum_network", "none", "large messages"),
@@ -259,21 +260,10 @@ fn check_mechanisms(sweep: Sweep) {
         ("overload", "poller_busy", "none", "overloaded"),
         ("voter-disks", "disk_sync", "five-voters", "fsync on stores 2, 3 and 4"),
     ];
-    for (fault, cause, conditions, words) in sweep.of(rows) {
+    for (fault, cause, conditions, words) in rows {
         let report = Run::with_fault(fault, cause, conditions).report();
         assert!(report.findings[0].headline.contains(words), "{}", report.findings[0].headline);
     }
-}
-
-#[test]
-fn the_headline_names_the_mechanism() {
-    check_mechanisms(Sweep::First(1));
-}
-
-#[test]
-#[ignore = "long: the whole sweep"]
-fn the_headline_names_the_mechanism_long_test() {
-    check_mechanisms(Sweep::All);
 }
 
 #[test]

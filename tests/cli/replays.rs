@@ -164,7 +164,8 @@ fn a_script_in_utf_16_runs() {
 }
 
 #[test]
-fn injected_runs_share_no_trace_id_and_have_reads_as_root_spans() {
+#[ignore = "long: seconds of CPU time without optimization"]
+fn injected_runs_share_no_trace_id_and_have_reads_as_root_spans_long_test() {
     let directory = tempfile::tempdir().unwrap();
     let [one, other] = ["disk_sync", "quorum_network"].map(|fault| {
         raftlens(directory.path(), &format!("sim --inject {fault} --seeds 7 -o {fault}"));

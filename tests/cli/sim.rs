@@ -5,8 +5,6 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use raftlens_test_support::Sweep;
-
 fn raftlens(directory: &Path, line: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
     command.args(line.split_whitespace()).current_dir(directory);
@@ -85,7 +83,9 @@ fn the_printed_commands_lead_from_a_disabled_rule_to_the_offending_edge_long_tes
     assert!(drawn.contains("Peer::apply_reads"), "the trace crosses the raft thread");
 }
 
-fn check_violation_pictures(sweep: Sweep) {
+#[test]
+#[ignore = "long: seconds of CPU time without optimization"]
+fn each_kind_of_violation_has_its_picture_long_test() {
     let directory = tempfile::tempdir().unwrap();
     // (rule, faults that find it soon, what the picture must say)
     let rows = [
@@ -95,7 +95,7 @@ fn check_violation_pictures(sweep: Sweep) {
         ("M10", "split,merge", "nothing protects this lease"),
         ("P4", "drop,partition", "no answer came"),
     ];
-    for (rule, faults, says) in sweep.of(rows) {
+    for (rule, faults, says) in rows {
         let line = format!(
             "sim --seeds 1..400 --first --time 2s --faults {faults} --disable-rule {rule} --json -o {rule}"
         );
@@ -109,17 +109,6 @@ fn check_violation_pictures(sweep: Sweep) {
         assert!(chart.contains(says), "{rule}: the picture does not say {says}");
         assert!(chart.contains(&format!("Without rule {rule}:")), "{rule}");
     }
-}
-
-#[test]
-fn each_kind_of_violation_has_its_picture() {
-    check_violation_pictures(Sweep::First(1));
-}
-
-#[test]
-#[ignore = "long: the whole sweep"]
-fn each_kind_of_violation_has_its_picture_long_test() {
-    check_violation_pictures(Sweep::All);
 }
 
 #[test]

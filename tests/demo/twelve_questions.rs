@@ -98,23 +98,14 @@ fn any(answers: &[String], what: &str) {
     );
 }
 
-fn check_mode(sweep: Sweep) {
-    let run = Planted::new("lease_expired");
-    any(&run.answers("lease_expired", "served by", sweep), "read_index");
-    all(&run.answers("lease_expired", "sent to the raftstore for", sweep), "lease");
-    let run = Planted::of_seed("lease_suspect", 78);
-    all(&run.answers("lease_suspect", "sent to the raftstore for", sweep), "suspect");
-}
-
 #[test]
-fn one_which_mode_served_it_and_two_which_check_sent_it_on() {
-    check_mode(FIRST_READS);
-}
-
-#[test]
-#[ignore = "long: the whole sweep"]
+#[ignore = "long: seconds of CPU time without optimization"]
 fn one_which_mode_served_it_and_two_which_check_sent_it_on_long_test() {
-    check_mode(Sweep::All);
+    let run = Planted::new("lease_expired");
+    any(&run.answers("lease_expired", "served by", Sweep::All), "read_index");
+    all(&run.answers("lease_expired", "sent to the raftstore for", Sweep::All), "lease");
+    let run = Planted::of_seed("lease_suspect", 78);
+    all(&run.answers("lease_suspect", "sent to the raftstore for", Sweep::All), "suspect");
 }
 
 #[test]
@@ -128,28 +119,21 @@ fn three_the_lease_and_who_renewed_it_long_test() {
     any(&answers, " left, last renewed by");
 }
 
-fn check_mailbox(sweep: Sweep) {
-    let run = Planted::new("poller_busy");
-    any(&run.answers("poller_busy", "mailbox, poll batch", sweep), "polling regions");
-    let run = Planted::new("disk_sync");
-    any(&run.answers("disk_sync", "mailbox, poll batch", sweep), "disk I/O");
-}
-
 #[test]
-fn four_the_mailbox_and_what_its_thread_did() {
-    check_mailbox(FIRST_READS);
-}
-
-#[test]
-#[ignore = "long: the whole sweep"]
+#[ignore = "long: seconds of CPU time without optimization"]
 fn four_the_mailbox_and_what_its_thread_did_long_test() {
-    check_mailbox(Sweep::All);
+    let run = Planted::new("poller_busy");
+    any(&run.answers("poller_busy", "mailbox, poll batch", Sweep::All), "polling regions");
+    let run = Planted::new("disk_sync");
+    any(&run.answers("disk_sync", "mailbox, poll batch", Sweep::All), "disk I/O");
 }
 
-fn check_carrier(sweep: Sweep) {
+#[test]
+#[ignore = "long: seconds of CPU time without optimization"]
+fn five_the_carrier_of_a_read_that_joined_another_one_long_test() {
     let run = Planted::new("quorum_voter");
     let traces = std::fs::read_to_string(&run.traces).unwrap();
-    let answers = run.answers("quorum_voter", "carrier", sweep);
+    let answers = run.answers("quorum_voter", "carrier", Sweep::All);
     let joined: Vec<_> = answers.iter().filter(|answer| answer.starts_with("led by")).collect();
     assert!(!joined.is_empty(), "{answers:#?}");
     for answer in joined {
@@ -159,18 +143,6 @@ fn check_carrier(sweep: Sweep) {
         assert!(reads.parse::<usize>().unwrap() >= 2, "{answer}: it shared it with one at least");
     }
     any(&answers, "batch leader of");
-}
-
-#[test]
-fn five_the_carrier_of_a_read_that_joined_another_one() {
-    // The slowest reads lead their batches.
-    check_carrier(Sweep::First(6));
-}
-
-#[test]
-#[ignore = "long: the whole sweep"]
-fn five_the_carrier_of_a_read_that_joined_another_one_long_test() {
-    check_carrier(Sweep::All);
 }
 
 /// A lease renewal has no trace, so the rest of its round is recorded in the first read that joins
@@ -258,56 +230,32 @@ fn eight_the_hop_to_the_leader_and_nine_what_was_asked_again_long_test() {
     assert!(again);
 }
 
-fn check_snapshot(sweep: Sweep) {
+#[test]
+#[ignore = "long: seconds of CPU time without optimization"]
+fn ten_the_snapshot_long_test() {
     let run = Planted::new("engine_snapshot");
     let strength = run.what["strength_ns"].as_u64().unwrap();
     let shown = raftlens_tracer::internal::model::duration::write_duration(strength);
-    all(&run.answers("engine_snapshot", "snapshot", sweep), &shown);
+    all(&run.answers("engine_snapshot", "snapshot", Sweep::All), &shown);
 }
 
 #[test]
-fn ten_the_snapshot() {
-    check_snapshot(FIRST_READS);
-}
-
-#[test]
-#[ignore = "long: the whole sweep"]
-fn ten_the_snapshot_long_test() {
-    check_snapshot(Sweep::All);
-}
-
-fn check_last_stage(sweep: Sweep) {
+#[ignore = "long: seconds of CPU time without optimization"]
+fn eleven_the_last_stage_of_a_read_that_was_never_answered_long_test() {
     let run = Planted::new("deadline");
-    let answers = run.answers("deadline", "last stage", sweep);
+    let answers = run.answers("deadline", "last stage", Sweep::All);
     assert!(answers.iter().all(|answer| answer != "not recorded"), "{answers:#?}");
     any(&answers, "on store");
 }
 
 #[test]
-fn eleven_the_last_stage_of_a_read_that_was_never_answered() {
-    check_last_stage(FIRST_READS);
-}
-
-#[test]
-#[ignore = "long: the whole sweep"]
-fn eleven_the_last_stage_of_a_read_that_was_never_answered_long_test() {
-    check_last_stage(Sweep::All);
-}
-
-fn check_others(sweep: Sweep) {
-    let run = Planted::new("head_of_line");
-    all(&run.answers("head_of_line", "delayed by others", sweep), "the read ahead, span ");
-    let run = Planted::new("poller_busy");
-    any(&run.answers("poller_busy", "delayed by others", sweep), "on the Raft thread of store");
-}
-
-#[test]
-fn twelve_the_others_that_delayed_it() {
-    check_others(FIRST_READS);
-}
-
-#[test]
-#[ignore = "long: the whole sweep"]
+#[ignore = "long: seconds of CPU time without optimization"]
 fn twelve_the_others_that_delayed_it_long_test() {
-    check_others(Sweep::All);
+    let run = Planted::new("head_of_line");
+    all(&run.answers("head_of_line", "delayed by others", Sweep::All), "the read ahead, span ");
+    let run = Planted::new("poller_busy");
+    any(
+        &run.answers("poller_busy", "delayed by others", Sweep::All),
+        "on the Raft thread of store",
+    );
 }

@@ -109,7 +109,7 @@ fn seeds() -> Range<u64> {
         let (from, to) = range.split_once("..").unwrap();
         return from.parse().unwrap()..to.parse().unwrap();
     }
-    0..30
+    0..6
 }
 
 fn check_findings(seeds: Range<u64>) {

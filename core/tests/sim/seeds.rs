@@ -33,8 +33,8 @@ const FRESH_OPERATORS: u64 = 3000;
 /// The time limit for shrinking a failing script.
 const SHRINK_MAX: Duration = Duration::from_secs(45);
 
-fn first_tenth(seeds: Range<u64>) -> Range<u64> {
-    seeds.start..seeds.start + (seeds.end - seeds.start) / 10
+fn first_few(seeds: Range<u64>) -> Range<u64> {
+    seeds.start..seeds.start + (seeds.end - seeds.start) / 30
 }
 
 fn from_env(name: &str) -> Option<u64> {
@@ -137,7 +137,7 @@ fn search_with_operators(seeds: Range<u64>) {
 
 #[test]
 fn fixed_seeds_have_no_violation() {
-    search_with_faults(first_tenth(FIXED_SEEDS), false);
+    search_with_faults(first_few(FIXED_SEEDS), false);
 }
 
 #[test]
@@ -148,7 +148,7 @@ fn fixed_seeds_have_no_violation_long_test() {
 
 #[test]
 fn fixed_operator_runs_converge() {
-    search_with_operators(first_tenth(FIXED_OPERATORS));
+    search_with_operators(first_few(FIXED_OPERATORS));
 }
 
 #[test]

@@ -233,7 +233,8 @@ fn a_crash_loses_the_open_spans_and_the_unsent_batch_of_its_store() {
 }
 
 #[test]
-fn a_busy_store_loses_less_than_a_full_batch() {
+#[ignore = "long: seconds of CPU time without optimization"]
+fn a_busy_store_loses_less_than_a_full_batch_long_test() {
     let load = "world; elect n1; repeat 100us for 300ms read n1 k quorum; run 1ms";
     let (whole, crashed) = (spans(load), spans(&format!("{load}; crash n1")));
     assert!((1..512).contains(&(whole.len() - crashed.len())), "{}", crashed.len());

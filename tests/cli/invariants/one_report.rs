@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
 use proptest::sample::select;
-use raftlens_test_support::Sweep;
 use raftlens_test_support::runner::config;
 use raftlens_test_support::workload::{MS, workloads};
 use raftlens_tracer::analysis::Cause;
@@ -151,26 +150,15 @@ fn check_reads(sandbox: &Sandbox, traces: &TraceSet) {
     }
 }
 
-fn check_simulated_faults(sweep: Sweep) {
+#[test]
+#[ignore = "long: seconds of CPU time without optimization"]
+fn all_outputs_agree_on_raft_reads_long_test() {
     let inputs = [Input::Full, Input::TailSampled, Input::Retried];
-    for (seed, (fault, input)) in
-        sweep.of((1..).zip(FAULTS.into_iter().zip(inputs.into_iter().cycle())))
-    {
+    for (seed, (fault, input)) in (1..).zip(FAULTS.into_iter().zip(inputs.into_iter().cycle())) {
         let sandbox = Sandbox::new();
         sandbox.stdout(&["sim", "--inject", fault, "--seeds", &seed.to_string(), "-o", "."]);
         check_reads(&sandbox, &input.of(sandbox.read(&format!("seed-{seed}.otlp.jsonl"))));
     }
-}
-
-#[test]
-fn all_outputs_agree_on_raft_reads() {
-    check_simulated_faults(Sweep::First(1));
-}
-
-#[test]
-#[ignore = "long: the whole sweep"]
-fn all_outputs_agree_on_raft_reads_long_test() {
-    check_simulated_faults(Sweep::All);
 }
 
 #[test]

@@ -9,6 +9,7 @@ mod targets;
 use std::fs;
 use std::path::Path;
 
+use raftlens_test_support::Sweep;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
@@ -63,19 +64,21 @@ impl Drop for Culprit<'_> {
     }
 }
 
-fn replay(wanted: &str) {
+fn replay(sweep: Sweep) {
     let _alone = lock_allocator();
-    let (name, target) = TARGETS.into_iter().find(|(name, _)| *name == wanted).unwrap();
-    let seeds = seeds(name);
-    for seed in &seeds {
-        let _culprit = Culprit(name, seed);
-        run(name, target, seed);
-    }
-    let mut mutator = Mutator(SmallRng::seed_from_u64(4));
-    for _ in 0..ROUNDS {
-        let bytes = mutator.mutate(&seeds);
-        let _culprit = Culprit(name, &bytes);
-        run(name, target, &bytes);
+    for (name, target) in TARGETS {
+        let seeds = seeds(name);
+        for seed in &seeds {
+            let _culprit = Culprit(name, seed);
+            run(name, target, seed);
+        }
+
+        let mut mutator = Mutator(SmallRng::seed_from_u64(4));
+        for _ in sweep.of(0..ROUNDS) {
+            let bytes = mutator.mutate(&seeds);
+            let _culprit = Culprit(name, &bytes);
+            run(name, target, &bytes);
+        }
     }
 }
 
@@ -264,36 +267,13 @@ fn long_lists_of_small_things_long_test() {
     }
 }
 
-macro_rules! tests {
-    ($($(#[$attribute:meta])* fn $name:ident();)*) => {
-        $(#[test]
-        $(#[$attribute])*
-        fn $name() {
-            replay(target_of(stringify!($name)));
-        })*
-
-        #[test]
-        fn every_target_is_here() {
-            let tested = [$(target_of(stringify!($name))),*];
-            assert_eq!(TARGETS.map(|(name, _)| name).to_vec(), tested);
-        }
-    };
+#[test]
+fn each_reader_survives_mutated_inputs() {
+    replay(Sweep::First(100));
 }
 
-/// Returns the name of the target that a test replays.
-fn target_of(test: &str) -> &str {
-    test.trim_end_matches("_long_test")
-}
-
-tests! {
-    fn otlp_json();
-    fn otlp_lines();
-    fn otlp_proto();
-    #[ignore = "long: thousands of mutated inputs"]
-    fn jaeger_long_test();
-    fn chrome();
-    fn zipkin();
-    fn any();
-    #[ignore = "long: thousands of mutated inputs"]
-    fn compressed_long_test();
+#[test]
+#[ignore = "long: the whole sweep"]
+fn each_reader_survives_mutated_inputs_long_test() {
+    replay(Sweep::All);
 }

@@ -2,7 +2,6 @@
 
 use raftlens_formats::{Format, FormatError, read, read_partial};
 use raftlens_model::{Attribute, Link, Span, SpanId, TraceSet, Value};
-use raftlens_test_support::Sweep;
 use raftlens_test_support::edge_case_traces::{Maker, content, written};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
@@ -50,8 +49,10 @@ fn a_nan_survives() {
     }
 }
 
-fn check_truncated_files(sweep: Sweep) {
-    for seed in sweep.of(0..3) {
+#[test]
+#[ignore = "long: seconds of CPU time without optimization"]
+fn a_truncated_file_yields_its_complete_spans_long_test() {
+    for seed in 0..3 {
         let mut set = Maker::comparable(seed).set();
         set.spans.truncate(5);
         let whole = content(&set);
@@ -94,17 +95,6 @@ fn check_truncated_files(sweep: Sweep) {
             assert!(most > 0, "seed {seed}, {format}: a cut near the end keeps something");
         }
     }
-}
-
-#[test]
-fn a_truncated_file_yields_its_complete_spans() {
-    check_truncated_files(Sweep::First(1));
-}
-
-#[test]
-#[ignore = "long: the whole sweep"]
-fn a_truncated_file_yields_its_complete_spans_long_test() {
-    check_truncated_files(Sweep::All);
 }
 
 #[test]

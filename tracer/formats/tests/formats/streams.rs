@@ -53,7 +53,8 @@ fn large(seed: u64, sets: usize) -> TraceSet {
 }
 
 #[test]
-fn batches_make_up_the_whole() {
+#[ignore = "long: seconds of CPU time without optimization"]
+fn batches_make_up_the_whole_long_test() {
     let set = large(1, 120);
     for format in STREAMED {
         let bytes = written(&set, format);

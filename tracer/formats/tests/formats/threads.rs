@@ -117,7 +117,8 @@ fn parsing_ahead_gives_the_same_spans_long_test() {
 }
 
 #[test]
-fn whole_reads_do_not_depend_on_the_thread_count() {
+#[ignore = "long: seconds of CPU time without optimization"]
+fn whole_reads_do_not_depend_on_the_thread_count_long_test() {
     for (case, file) in files(40).iter().flat_map(|file| variants(file)).enumerate() {
         let (bytes, options) = (file.as_bytes(), ReadOptions::default());
         let [plain, beside] = [

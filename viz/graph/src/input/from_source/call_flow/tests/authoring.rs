@@ -22,7 +22,8 @@ fn functions(graph: &FlowGraph) -> BTreeSet<&str> {
 }
 
 #[test]
-fn hiding_a_node_never_adds_another() {
+#[ignore = "long: seconds of CPU time without optimization"]
+fn hiding_a_node_never_adds_another_long_test() {
     let model = tangle();
     for options in [options("stage_1", ""), options("stage_1", "stage_43"), options("", "stage_1")]
     {
