@@ -2,6 +2,7 @@
 //! once space is free. Node 1 starts as the leader, and `k` is `v1` everywhere.
 
 use raftlens_core::Error;
+use raftlens_core::sim::script::play;
 use raftlens_core::sim::{AskRead, OpResult, Room, SimConfig, World};
 
 use crate::assert_sound;
@@ -86,4 +87,11 @@ fn a_leader_whose_disk_is_nearly_full_refuses_writes_and_still_reads() {
     }
     assert!(world.is_running(1));
     assert_sound(&mut world);
+}
+
+#[test]
+fn settle_frees_a_full_disk() {
+    let script = "world\nelect n1\ndisk n2 full\nwrite n1 k v\nrun 10ms\nsettle\ncheck\n";
+    let played = play(script, &[]).unwrap();
+    assert_eq!(played.violations, [], "{}", played.text);
 }

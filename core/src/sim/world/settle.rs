@@ -10,7 +10,7 @@ use crate::peer::Peer;
 use crate::region::{PeerMeta, Region};
 use crate::sim::command::Command;
 use crate::sim::command::words::escaped;
-use crate::sim::disk::{Disk, ReadCost};
+use crate::sim::disk::{Disk, ReadCost, Room};
 use crate::sim::oracle::Invariant;
 use crate::sim::world::World;
 use crate::sim::world::requests::AskRead;
@@ -40,6 +40,8 @@ impl World {
             let faults = self.node_mut(node);
             (faults.disk_extra_ns, faults.apply_extra_ns) = (0, 0);
             faults.read_cost = ReadCost::default();
+            faults.burdens.clear();
+            self.set_disk_room(node, Room::Enough);
             self.restart(node);
         }
         self.calm_down();
