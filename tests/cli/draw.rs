@@ -93,6 +93,17 @@ fn direction_accepts_graphviz_and_d2_names() {
 }
 
 #[test]
+fn an_editor_link_has_the_absolute_path_of_a_relative_source() {
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().canonicalize().unwrap().join("lib.rs");
+    fs::write(&file, "fn order() { charge() }\nfn charge() {}\n").unwrap();
+
+    let args = ["--source", ".", "--root", "order", "--source-url", "vscode://file{file}:{line}"];
+    let svg = String::from_utf8(run_ok(draw(directory.path(), &args))).unwrap();
+    assert!(svg.contains(&format!("href=\"vscode://file{}:2\"", file.display())), "{svg}");
+}
+
+#[test]
 fn invalid_options_are_rejected_with_a_reason() {
     let directory = inputs();
     let rows: [(&[&str], &str); 6] = [

@@ -14,7 +14,8 @@ use super::StyleArg;
 use super::{DrawArgs, HeatArg, recipes, write_chart};
 use crate::cmd::Usage;
 pub(super) use crate::cmd::source_charts::parts::PartArg;
-use crate::cmd::source_charts::{Loader, choice_name, source_fit};
+use crate::cmd::source_charts::published::is_editor_link;
+use crate::cmd::source_charts::{Loader, choice_name, paths, source_fit};
 use crate::input::input_options::InputOptions;
 use crate::output::picture::LayoutArg;
 use crate::output::{self, note};
@@ -87,9 +88,20 @@ pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<Exit
             loader.overview(&recipe)?
         };
         loader.add_times(&recipe, &mut graph)?;
+        if recipe.source_url.as_deref().is_some_and(is_editor_link) {
+            make_paths_absolute(&mut graph);
+        }
         return write_chart(args, &graph);
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn make_paths_absolute(graph: &mut FlowGraph) {
+    for id in Vec::from_iter(graph.nodes().map(|(id, _)| id)) {
+        if let Some(file) = &mut graph.node_mut(id).file {
+            *file = paths::real(Path::new(file)).to_string_lossy().into_owned();
+        }
+    }
 }
 
 /// Reads the source that gives the chart of the inputs its words, if there is one.

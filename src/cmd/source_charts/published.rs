@@ -192,12 +192,14 @@ pub(crate) fn dead_links(picture: &Path) -> BTreeSet<String> {
 fn linked_path(file: &Path, directory: &Path, template: Option<&str>) -> String {
     match template {
         None => paths::relative(file, directory),
-        // An editor opens a local file.
-        Some(url) if url.contains("://") && !url.starts_with("http") => {
-            paths::real(file).to_string_lossy().into_owned()
-        }
+        Some(url) if is_editor_link(url) => paths::real(file).to_string_lossy().into_owned(),
         Some(_) => paths::relative(file, paths::repository(file).as_deref().unwrap_or(directory)),
     }
+}
+
+/// Whether a link template opens an editor, which needs the absolute path of a local file.
+pub(crate) fn is_editor_link(template: &str) -> bool {
+    template.contains("://") && !template.starts_with("http")
 }
 
 fn svg_width(picture: &[u8]) -> Option<f64> {
