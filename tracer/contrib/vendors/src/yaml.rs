@@ -134,7 +134,7 @@ fn add(event: Event<'_>, text: &mut String, open: &mut Vec<Open>) -> Result<(), 
             text.push(if is_list { ']' } else { '}' });
         }
         // Aliases are not expanded: a few lines could exhaust memory (the billion laughs attack).
-        Event::Alias(_) => text.push_str("null"),
+        Event::Alias(_) => return Err("an alias is not read; write its value instead".to_owned()),
         Event::Scalar(scalar, style, ..) => {
             let is_plain = matches!(style, ScalarStyle::Plain);
             text.push_str(&value(&scalar, &key.unwrap_or_default(), is_plain));

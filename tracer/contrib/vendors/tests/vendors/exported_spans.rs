@@ -299,6 +299,13 @@ fn yaml_is_read_like_json() {
 }
 
 #[test]
+fn a_yaml_alias_is_rejected_by_name() {
+    let yaml = YAML.replace("name: GET", "name: &route GET").replace("kind: 2", "kind: *route");
+    let error = read(yaml.as_bytes()).unwrap_err().to_string();
+    assert!(error.contains("an alias"), "{error}");
+}
+
+#[test]
 fn a_recorded_request_has_spans_in_its_body() {
     let body = r#"{"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":"0000000000000000000000000000000a","spanId":"0000000000000001","name":"ask","startTimeUnixNano":"1790000000000000000","endTimeUnixNano":"1790000000005000000"}]}]}]}"#;
     let text = format!(
