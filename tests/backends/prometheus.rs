@@ -167,7 +167,7 @@ fn a_server_that_demands_a_token_gets_the_variable_to_set() {
     let url = Server::start(|_, _| response("401 Unauthorized", "")).url + "/prometheus";
 
     let stderr = String::from_utf8(slow(&url, &[]).stderr).unwrap();
-    assert!(stderr.contains("RAFTLENS_PROMETHEUS_HEADERS"), "{stderr}");
+    assert!(stderr.contains("RAFTLENS_PROMETHEUS_HEADERS, as NAME=VALUE"), "{stderr}");
 }
 
 #[test]

@@ -138,9 +138,10 @@ impl<'a> Api<'a> {
                 "{error}; check the token and the tenant in {VARIABLES}HEADERS"
             ));
         }
+
+        // An example of a token would be redacted, with the rest of the message.
         failed(format!(
-            "{error}; set {VARIABLES}HEADERS to \"Authorization=Bearer TOKEN\" or \
-             \"X-Scope-OrgID=TENANT\", or RAFTLENS_JAEGER_HEADERS if this is a Jaeger"
+            "{error}; set the header Authorization or X-Scope-OrgID in {VARIABLES}HEADERS, as NAME=VALUE"
         ))
     }
 }
