@@ -45,7 +45,7 @@ fn the_advice_on_an_expired_lease_makes_lease_reads() {
         assert!(misses.reason.contains(reason), "{misses:?}");
         assert!(misses.help.contains("`renew-by-tick=on`"), "{misses:?}");
 
-        let (_, length) = misses.help.split_once("longer than ").unwrap();
+        let (_, length) = misses.help.split_once("longer than both ").unwrap();
         let length = parse_duration(&String::from_iter(length.split(' ').take(2))).unwrap();
         let lease_us = length.max(4 * TICK).as_micros();
         let after = reads(&format!("lease={lease_us}us renew-by-tick=on"), load);
