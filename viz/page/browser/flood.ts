@@ -7,7 +7,7 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { shop } from "./shop.ts";
-import { leave, serve, visit } from "./visitor.ts";
+import { leave, openPage, serve } from "./visitor.ts";
 
 const [perSecond, seconds] = [Number(process.argv[2] ?? 20_000), Number(process.argv[3] ?? 60)];
 /** How often spans are sent. */
@@ -16,7 +16,7 @@ const TURN_MS = 100;
 const LOOK_MS = 5000;
 
 const served = await serve("--listen=127.0.0.1:0,0");
-const { page, faults } = await visit(served.url);
+const { page, faults } = await openPage(served.url);
 const words = await page.locator(".nothing code").innerText();
 const endpoint = `${words.replace("OTEL_EXPORTER_OTLP_ENDPOINT=", "")}/v1/traces`;
 const headers = { "content-type": "application/json" };

@@ -32,7 +32,8 @@ test("spans that are sent appear; the page can be paused, filtered and saved", a
   await page.waitForSelector(".request .line");
   await page.click("text=Close");
 
-  await page.click("text=Pause");
+  // A pause loads once more, so that the page can still be searched.
+  await Promise.all([page.waitForResponse(/values=1/), page.click("text=Pause")]);
   await send(endpoint, shop(2000, 2).text);
   await page.waitForTimeout(4000);
   assert.equal(await requests(page), 300);

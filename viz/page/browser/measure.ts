@@ -8,7 +8,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Page } from "playwright-core";
 import { shop } from "./shop.ts";
-import { file, leave, serve, visit } from "./visitor.ts";
+import { file, leave, openPage, serve } from "./visitor.ts";
 
 const TIMES = 9;
 const spans = Number(process.argv[2] ?? 100_000);
@@ -21,7 +21,7 @@ function median(all: number[]): number {
 async function opening(url: string, selector: string): Promise<number> {
   const all: number[] = [];
   for (let time = 0; time < TIMES; time++) {
-    const { page } = await visit("about:blank");
+    const { page } = await openPage("about:blank");
     await page.goto(url, { waitUntil: "commit" });
     await page.waitForSelector(selector);
     all.push(
@@ -143,8 +143,8 @@ const say = (what: string, ms: number, beside: number) =>
 
 console.log(`${made.spans} spans in ${made.requests} requests, medians of ${TIMES}`);
 say("first picture", await opening(served.url, ".incident"), await opening(emptyUrl, "p"));
-const blank = await visit(emptyUrl);
-const { page } = await visit(`${served.url}#tab=requests`);
+const blank = await openPage(emptyUrl);
+const { page } = await openPage(`${served.url}#tab=requests`);
 await page.waitForSelector(".row");
 await page.waitForTimeout(1000);
 const nothing = await interaction(blank.page, { click: "p", done: "p.on", back: "p" });

@@ -164,7 +164,7 @@ test("the page lists, explains, zooms and follows the incidents in a Prometheus"
   // A saved page needs no server.
   const saved = join(folder, "metrics.html");
   raftlens("view", address, "-o", saved);
-  served.end();
+  await served.end();
   await page.goto(pathToFileURL(saved).href);
   await details.getByText("slow disk on cp3").waitFor();
 });

@@ -29,7 +29,7 @@ test("a dragged area selects its requests, and the address keeps it", async () =
   const found = await text(page, ".found b");
   assert.ok(Number(found.replace(",", "")) > 10, found);
   const again = await visit(page.url());
-  await again.page.waitForSelector(".found b");
+  await again.page.waitForSelector(".row");
   assert.equal(await text(again.page, ".found b"), found);
   await page.keyboard.press("Escape");
   await page.waitForURL((url) => url.hash === "#tab=requests");

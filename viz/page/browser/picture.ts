@@ -6,7 +6,7 @@
 
 import { join } from "node:path";
 import type { BrowserContextOptions, Page } from "playwright-core";
-import { leave, serve, visit } from "./visitor.ts";
+import { leave, openPage, serve } from "./visitor.ts";
 
 const [, , input = "../../out/traces.otlp.jsonl", folder] = process.argv;
 const DESKTOP = { width: 1440, height: 800 };
@@ -53,14 +53,14 @@ async function draw(page: Page, path: string) {
 const served = await serve(input);
 if (folder) {
   for (const [look, options] of Object.entries(LOOKS)) {
-    const { page } = await visit(served.url, options);
+    const { page } = await openPage(served.url, options);
     for (const [name, open] of PARTS) {
       await open(page);
       await draw(page, join(folder, `${name}-${look}.png`));
     }
   }
 } else {
-  const { page } = await visit(served.url, LOOKS.light);
+  const { page } = await openPage(served.url, LOOKS.light);
   await page.waitForSelector(".example img");
   await draw(page, "../../docs/view.png");
 }

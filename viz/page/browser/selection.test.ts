@@ -130,7 +130,9 @@ test("each node, lane and finding selects the requests that it counts", async ()
       assert.equal(await choose(".answers li button", at), number(shown.split("·").at(-1) ?? ""));
       assert.equal(number(shown.split("·").at(-1) ?? ""), finding.affected);
     }
-    for (let at = 0; at < (await page.locator(".incident .hit").count()); at++) {
+    await page.waitForSelector(".incident");
+    const lanes = await page.locator(".incident .hit").count();
+    for (let at = 0; at < lanes; at++) {
       const count = await choose(".incident .hit", at);
       assert.ok(
         count > 0 && (input !== seed(7) || count <= report.findings[0].affected),
@@ -158,6 +160,21 @@ test("each node, lane and finding selects the requests that it counts", async ()
     }
     assert.deepEqual(faults, []);
   }
+});
+
+test("while data loads, the page has neither a count nor the timeline of another finding", async () => {
+  const { url } = await serve(seed(7));
+  const { page } = await visit(url);
+  await page.waitForSelector(".incident");
+
+  // No further request is answered.
+  await page.route("**/api/*", () => {});
+  await page.locator(".answers li > button").nth(1).click();
+  await page.waitForSelector(".answers .chosen");
+  assert.equal(await page.locator(".incident").count(), 0);
+
+  await page.reload();
+  assert.equal(await text(page, ".found b"), "…");
 });
 
 test("the headline is that of the selection, or of the open request", async () => {
@@ -295,8 +312,7 @@ test("a message says what is wrong, and a dot opens after a drag", async () => {
     await drag(page, [0.3, y], [0.3, y]);
   await page.waitForSelector(".request .line");
 
-  served.end();
-  await page.waitForTimeout(500);
+  await served.end();
   await page.keyboard.press("j");
   assert.match(await text(page, "[role=alert]"), /does not answer, and may have ended/);
   await page.keyboard.press("1");

@@ -5,12 +5,17 @@ import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { setTimeout } from "node:timers/promises";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 
 const RAFTLENS = process.env.RAFTLENS ?? "raftlens";
 const CHROMIUM = process.env.CHROMIUM ?? "/usr/bin/chromium";
 /** A page that was just built, in the place of the one within the command. */
 const PAGE = process.env.PAGE;
+/** Longer than a few of Playwright's actions take on an idle machine. */
+const LATENCY_MS = 200;
+/** A live page waits ten times as long as its last refresh took, which is seconds on a busy machine. */
+const TIMEOUT_MS = 120_000;
 
 export const folder = mkdtempSync(join(tmpdir(), "raftlens-page-"));
 
@@ -27,7 +32,8 @@ export function raftlens(...args: string[]): string {
 export interface Served {
   url: string;
   pid: number | undefined;
-  end: () => void;
+  /** Resolves when the process has exited. */
+  end: () => Promise<unknown>;
 }
 
 const children: ChildProcess[] = [];
@@ -37,9 +43,15 @@ export async function serve(...args: string[]): Promise<Served> {
   const words = ["view", "--serve", "127.0.0.1:0", "--no-open", ...args];
   const child: ChildProcess = spawn(RAFTLENS, words, { stdio: ["ignore", "pipe", "inherit"] });
   children.push(child);
+  const exited = new Promise((resolve) => child.once("exit", resolve));
+  const end = () => {
+    child.kill("SIGINT");
+    return exited;
+  };
+
   if (!child.stdout) throw new Error("no output");
   for await (const line of createInterface(child.stdout)) {
-    return { url: line.trim(), pid: child.pid, end: () => child.kill("SIGINT") };
+    return { url: line.trim(), pid: child.pid, end };
   }
   throw new Error(`raftlens ${words.join(" ")} says no address`);
 }
@@ -64,11 +76,21 @@ export interface Visit {
   faults: string[];
 }
 
-export async function visit(url: string, options: BrowserContextOptions = {}): Promise<Visit> {
+/** Opens a page whose data arrives late, so that a test that does not wait for it fails on every machine. */
+export function visit(url: string, options: BrowserContextOptions = {}): Promise<Visit> {
+  return openPage(url, options, LATENCY_MS);
+}
+
+export async function openPage(
+  url: string,
+  options: BrowserContextOptions = {},
+  latencyMs = 0,
+): Promise<Visit> {
   const context = await (await launch()).newContext({
     viewport: { width: 1440, height: 900 },
     ...options,
   });
+  context.setDefaultTimeout(TIMEOUT_MS);
   const page = await context.newPage();
   const faults: string[] = [];
   const { origin } = new URL(url);
@@ -83,6 +105,12 @@ export async function visit(url: string, options: BrowserContextOptions = {}): P
     }
   });
   if (PAGE) await page.route(`${origin}/`, (route) => route.fulfill({ path: PAGE }));
+  if (latencyMs > 0) {
+    await page.route(`${origin}/api/*`, async (route) => {
+      await setTimeout(latencyMs);
+      await route.continue();
+    });
+  }
   await page.goto(url);
   return { page, faults };
 }

@@ -44,7 +44,7 @@ export function App({ store }: { store: Store }) {
   // Before the first paint, as the keys below: what comes until then would be lost.
   useLayoutEffect(() => store.listen(() => redraw(undefined)), [store]);
   useEscape(isHelp, () => setHelp(false));
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (store.data) document.title = titleOf(store.data);
   });
   const theme = () => {
@@ -117,7 +117,7 @@ function Tabs({ store, data }: { store: Store; data: Overview }) {
             onClick={() => store.go({ tab: name })}
           >
             {title}
-            {name === "requests" && <small> {count(store.rows().rows.length)}</small>}
+            {name === "requests" && <small> {store.selectedCount()}</small>}
           </button>
         ))}
       </div>

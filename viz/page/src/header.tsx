@@ -22,7 +22,7 @@ interface Props {
 
 export function Header({ store, filter, onTheme, onHelp }: Props) {
   const { data, view, source } = store;
-  const { fault, rows } = store.rows();
+  const { fault } = store.rows();
   const { selection } = view;
   return (
     <header class="top">
@@ -52,7 +52,7 @@ export function Header({ store, filter, onTheme, onHelp }: Props) {
         {!isEverything(selection) && (
           <span class="found">
             {data && area(data, selection)}
-            <b>{store.isSearching() ? "…" : count(rows.length)}</b>
+            <b>{store.selectedCount()}</b>
             <button type="button" title="Escape" onClick={() => store.select(EVERYTHING)}>
               Clear
             </button>

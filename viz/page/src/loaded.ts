@@ -3,23 +3,25 @@
 import { useEffect, useState } from "preact/hooks";
 import type { Store } from "./store.ts";
 
-/** Returns `undefined` at first, and the previous value while the next one loads. */
+/** Returns `undefined` until the value of this key has loaded. A live page keeps it while it reloads. */
 export function useLoaded<T>(
   store: Store,
   key: string | number,
   load: () => Promise<T>,
 ): T | undefined {
-  const [value, setValue] = useState<T>();
-  const [turns] = useState({ asked: 0, shown: 0 });
+  const [loaded, setLoaded] = useState<{ key: typeof key; value: T }>();
+  const [turns] = useState({ key, asked: 0, shown: 0 });
+  turns.key = key;
 
   // A live page may change faster than a picture is drawn, so any newer answer is shown.
   useEffect(() => {
     const turn = ++turns.asked;
-    const show = (loaded: T) => {
-      if (turn > turns.shown) setValue(loaded);
-      turns.shown = Math.max(turn, turns.shown);
+    const show = (value: T) => {
+      if (key !== turns.key || turn < turns.shown) return;
+      turns.shown = turn;
+      setLoaded({ key, value });
     };
     load().then(show, (error) => store.fail(error));
   }, [store, key, store.data?.version]);
-  return value;
+  return loaded?.key === key ? loaded.value : undefined;
 }

@@ -1,8 +1,9 @@
 /** One request: why it took its time, what it waited for, and its spans; or two, one above the other. */
 
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { COLORS, colorClass } from "./colors.ts";
 import type { Answer, Timeline, Verdict } from "./data.ts";
+import { useLoaded } from "./loaded.ts";
 import { moment } from "./moments.ts";
 import { Names } from "./names.ts";
 import { Picture } from "./picture.tsx";
@@ -52,29 +53,16 @@ function extentOf(timeline: Timeline | null): number {
 }
 
 interface Loaded {
-  id: string;
   timeline: Timeline | null;
   state: "loading" | "there" | "missing";
 }
 
 export function useTimeline(store: Store, id: string): Loaded {
-  const [loaded, setLoaded] = useState<Loaded>({ id: "", timeline: null, state: "loading" });
-  useEffect(() => {
-    if (!id) return;
-    let isWanted = true;
-    const row = store.row(id);
-    const known = row >= 0 ? (store.data?.rows.id[row] ?? id) : id;
-    store.source
-      .timeline(known)
-      .then((timeline) => {
-        if (isWanted) setLoaded({ id, timeline, state: timeline ? "there" : "missing" });
-      })
-      .catch((error) => store.fail(error));
-    return () => {
-      isWanted = false;
-    };
-  }, [store, id, store.data?.version]);
-  return loaded.id === id ? loaded : { id, timeline: null, state: "loading" };
+  const timeline = useLoaded(store, id, async () =>
+    id ? store.source.timeline(store.data?.rows.id[store.row(id)] ?? id) : undefined,
+  );
+  if (timeline === undefined) return { timeline: null, state: "loading" };
+  return { timeline, state: timeline ? "there" : "missing" };
 }
 
 /** Links to a trace in the Jaeger that it was fetched from. */

@@ -12,6 +12,7 @@ import type { Chart, Overview, Work } from "./data.ts";
 import { isSameId, terms } from "./filter.ts";
 import { answersOf, findingOf, type Selected, type Subject, select, subject } from "./selection.ts";
 import type { Everything, Source } from "./source.ts";
+import { count } from "./units.ts";
 import { Index } from "./values.ts";
 
 /** How often a live page asks, at most; while nobody sees it, only its title tells. */
@@ -251,9 +252,15 @@ export class Store {
 
   /** Whether the filter still waits for what it looks through. */
   isSearching(): boolean {
+    if (!this.data) return true;
     const { needsWork, needsValues } = this.rows();
     const needsChart = this.view.selection.step !== "" && this.chart() === undefined;
     return needsChart || (needsWork && !this.work) || (needsValues && !this.values);
+  }
+
+  /** The number of selected requests as text, or an ellipsis until it is known. */
+  selectedCount(): string {
+    return this.isSearching() ? "…" : count(this.rows().rows.length);
   }
 
   /** The rows of any selection. */
