@@ -128,9 +128,8 @@ impl Sender {
             }
         };
 
-        // Wrong credentials get fixed, but a trace-only backend never accepts other signals.
-        let is_unsupported = self.signal != Signal::Traces
-            && matches!(kind, Failure::WrongEndpoint | Failure::Unauthorized);
+        // A trace-only backend never accepts other signals.
+        let is_unsupported = self.signal != Signal::Traces && kind == Failure::WrongEndpoint;
         let step = if is_unsupported { NextStep::GiveUp } else { self.outbox.fail(&batch, kind) };
         match step {
             NextStep::SendLess => {}

@@ -154,10 +154,14 @@ fn submit(inlet: &mut QueueInput, signal: Signal, ids: std::ops::Range<u64>) -> 
     is_acknowledged
 }
 
-async fn wait_for(forwarder: &Forwarder, is_done: impl Fn(&SignalCounts) -> bool) -> SignalCounts {
+async fn wait_for(
+    forwarder: &Forwarder,
+    signal: Signal,
+    is_done: impl Fn(&SignalCounts) -> bool,
+) -> SignalCounts {
     let start = Instant::now();
     loop {
-        let counts = forwarder.counts().signals[&Signal::Traces].clone();
+        let counts = forwarder.counts().signals[&signal].clone();
         if is_done(&counts) {
             return counts;
         }
@@ -167,7 +171,7 @@ async fn wait_for(forwarder: &Forwarder, is_done: impl Fn(&SignalCounts) -> bool
 }
 
 async fn drained(forwarder: &Forwarder) -> SignalCounts {
-    wait_for(forwarder, |counts| counts.waiting_bytes == 0).await
+    wait_for(forwarder, Signal::Traces, |counts| counts.waiting_bytes == 0).await
 }
 
 fn segment_bytes(directory: &Path) -> u64 {
@@ -259,6 +263,21 @@ async fn a_rate_limit_or_a_web_page_neither_splits_nor_drops_a_request() {
         assert!(submit(&mut inlet, Signal::Traces, 0..50));
         assert_eq!(drained(&forwarder).await.spans, 50);
         assert_eq!(log.lock().unwrap().calls, [50; 8]);
+    }
+}
+
+#[tokio::test]
+async fn logs_stay_queued_until_their_credentials_are_accepted() {
+    for scheme in ["grpc", "http"] {
+        let mut replies = std::iter::repeat_n(Reply::Unauthorized, 3);
+        let (address, log) = backend(move |_| replies.next().unwrap_or(Reply::Accept)).await;
+        let directory = tempfile::tempdir().unwrap();
+        let endpoint = format!("{scheme}://{address}");
+        let (forwarder, mut inlet) = start(directory.path(), &endpoint, 60_000, 1 << 20);
+
+        assert!(submit(&mut inlet, Signal::Logs, 0..50));
+        let counts = wait_for(&forwarder, Signal::Logs, |counts| counts.waiting_bytes == 0).await;
+        assert_eq!((log.lock().unwrap().stored.len(), counts.retries), (50, 3), "{scheme}");
     }
 }
 
