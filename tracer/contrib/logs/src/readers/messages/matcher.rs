@@ -230,6 +230,7 @@ impl StoreMatcher {
 
 #[cfg(test)]
 mod tests {
+    use super::super::schema::Field;
     use super::*;
 
     #[test]
@@ -241,5 +242,15 @@ mod tests {
             assert!(message.kind().is_some(), "{}", message.template);
         }
         assert!(Matcher::get().is_some());
+    }
+
+    #[test]
+    fn the_leader_that_kudu_lost_has_no_parenthesis() {
+        let text = "Starting pre-election (detected failure of leader 91bc)";
+        let (_, store) = Matcher::get().unwrap().find(text.as_bytes()).unwrap();
+
+        let mut values = Values::default();
+        store.patterns.iter().find_map(|pattern| pattern.template.fill(text, &mut values));
+        assert_eq!(values.get(Field::Peer), Some("91bc"));
     }
 }
