@@ -2,6 +2,7 @@
 
 use raftlens_backends::forward::{CauseCount, ForwardCounts, Signal, SignalCounts};
 use raftlens_tracer::internal::receiver::{Counts, Reason};
+use raftlens_tracer::internal::show::document::figures::count;
 use serde_json::{Value, json};
 
 /// Number of requests for signals other than traces.
@@ -12,10 +13,7 @@ pub(crate) fn other_signals(counts: &Counts) -> u64 {
 
 /// Returns the lines of the summary that ends a recording.
 pub(crate) fn lines(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Vec<String> {
-    let files: Vec<_> = counts.files.iter().map(|file| file.display().to_string()).collect();
-    let into = if files.is_empty() { String::new() } else { format!(": {}", files.join(", ")) };
-    let Counts { spans, requests, bytes, .. } = counts;
-    let mut lines = vec![format!("{spans} spans in {requests} OTLP exports, {bytes} bytes{into}")];
+    let mut lines = vec![received(counts)];
     if counts.rejected_spans > 0 {
         lines.push(format!("{} spans without valid IDs were dropped", counts.rejected_spans));
     }
@@ -43,6 +41,17 @@ pub(crate) fn lines(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Vec<S
         lines.push(format!("{requests} x {operation} {verdict}: {cause}"));
     }
     lines
+}
+
+/// Says what was received, and what was written to files. A forwarder may write none.
+fn received(counts: &Counts) -> String {
+    let (spans, exports) = (count(counts.spans, "span"), count(counts.requests, "OTLP export"));
+    if counts.files.is_empty() {
+        return format!("{spans} in {exports}");
+    }
+
+    let files: Vec<_> = counts.files.iter().map(|file| file.display().to_string()).collect();
+    format!("{spans} in {exports}, {} bytes: {}", counts.bytes, files.join(", "))
 }
 
 /// The causes with the most requests.
@@ -141,4 +150,18 @@ fn signal_json(counts: &SignalCounts) -> Value {
         "stopped_by": counts.stopped_by,
         "last_refusal": counts.last_refusal,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bytes_are_stated_only_with_their_files() {
+        let mut counts = Counts { spans: 2, requests: 1, ..Counts::default() };
+        assert_eq!(received(&counts), "2 spans in 1 OTLP export");
+
+        (counts.bytes, counts.files) = (90, vec!["a.jsonl".into()]);
+        assert_eq!(received(&counts), "2 spans in 1 OTLP export, 90 bytes: a.jsonl");
+    }
 }
