@@ -6,8 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_tracer::internal::model::view::integer;
 use raftlens_tracer::internal::model::view::recorded::{DROPPED_TRACES, KEPT, SAMPLED};
-use raftlens_tracer::model::{Span, TraceSet, Value};
+use raftlens_tracer::model::{Span, TraceSet};
 
 use super::fit::Sample;
 use super::outcome::{Outcome, READ};
@@ -255,7 +256,7 @@ impl Recording {
 }
 
 fn number(span: &Span, key: &str) -> Option<u64> {
-    span.attribute(key).and_then(Value::as_int).map(i64::cast_unsigned)
+    span.attribute(key).and_then(integer).map(i64::cast_unsigned)
 }
 
 /// Returns the span that sent the message of a step.

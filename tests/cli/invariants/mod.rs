@@ -5,6 +5,7 @@ mod agreement;
 mod cause_table;
 pub(crate) mod command;
 mod exports;
+mod integers_as_text;
 mod joined;
 mod matrix;
 mod no_pool;

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_tracer::internal::model::view::{Key, SpanView as _};
-use raftlens_tracer::model::{Resource, Span, SpanId, SpanKind, Value};
+use raftlens_tracer::model::{Resource, Span, SpanId, SpanKind};
 
 use super::content::Content;
 use super::document::{Lane, LaneSpan};
@@ -95,7 +95,7 @@ fn process(resource: Option<&Resource>, span: &Span) -> (String, String) {
     let value = |key: &&str| attributes.iter().find(|attribute| *attribute.key == **key);
     let instance = INSTANCE_KEYS.iter().find_map(value).map(|attribute| text(&attribute.value, 0));
     // Several stores may share a process, as in the demo.
-    let store = span.attribute(Key::Store.as_str()).and_then(Value::as_int);
+    let store = span.number(Key::Store);
     let instance = store.map(|store| format!("store {store}")).or(instance).unwrap_or_default();
     let service = resource.and_then(Resource::service_name).unwrap_or("");
     (truncate(service, MAX_CELL), truncate(&instance, MAX_CELL))

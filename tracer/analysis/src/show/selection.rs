@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use foldhash::fast::RandomState;
-use raftlens_model::internal::view::Key;
+use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_model::redact::Redaction;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
@@ -121,7 +121,7 @@ impl Selection {
     fn is_of_service(&self, traces: &TraceSet, span: &Span) -> bool {
         let resource = traces.resources.get(span.resource as usize);
         let name = resource.and_then(|resource| resource.service_name()).unwrap_or_default();
-        let store = span.attribute(Key::Store.as_str()).and_then(|value| value.as_int());
+        let store = span.number(Key::Store);
         self.services.iter().any(|wanted| {
             let is_store = |id: i64| wanted.strip_prefix("store-") == Some(&*id.to_string());
             wanted == name || store.is_some_and(is_store)

@@ -21,10 +21,11 @@ use crate::conventions::LINE;
 use crate::coverage::covered_ns;
 use crate::fingerprint::Fingerprinter;
 use crate::operation_names::shape;
+use crate::view::integer;
 use crate::view::polls::nanoseconds;
 use crate::view::recorded::BUSY;
 use crate::view::{Key, SpanView as _};
-use crate::{Span, SpanKind, Value};
+use crate::{Span, SpanKind};
 
 /// The percentage of an operation's spans that a step must enclose. The rest allows for tasks that end
 /// just after their step, or run at start-up. The spans of a step may overlap by as little.
@@ -169,7 +170,7 @@ impl Steps {
             let span = &spans[at];
             let caller = assembly.parent(at).map(|parent| steps.of_span[parent]);
             let process = processes.get(span.resource as usize).copied().unwrap_or(0);
-            let line = span.attribute(LINE).and_then(Value::as_int);
+            let line = span.attribute(LINE).and_then(integer);
 
             let key = StepKey { caller, process, name: names.number(&span.name), line };
             let index = *indices.entry(key).or_insert(steps.all.len());

@@ -7,6 +7,7 @@
 
 mod failure;
 mod gaps;
+mod integers;
 mod keys;
 mod levels;
 pub mod polls;
@@ -20,6 +21,7 @@ pub mod targets;
 pub use failure::failure_of;
 pub use gaps::Gap;
 pub use gaps::longest_gap;
+pub use integers::{integer, parse_integer};
 pub use keys::Key;
 pub use levels::{LoggedProblem, logged_problem, masked_warnings};
 pub use recorded::Sampling;
@@ -302,7 +304,7 @@ impl<'a> SpanView<'a> for &'a Span {
     }
 
     fn unseen_ns(self) -> Option<u64> {
-        u64::try_from(self.attribute(recorded::UNSEEN)?.as_int()?).ok()
+        self.attribute(recorded::UNSEEN).and_then(polls::nanoseconds)
     }
 
     fn thread_times(self) -> Option<store_facts::ThreadTimes> {
@@ -358,7 +360,7 @@ impl<'a> SpanView<'a> for &'a Span {
     }
 
     fn number(self, key: Key) -> Option<i64> {
-        self.attribute(key.as_str()).and_then(Value::as_int)
+        self.attribute(key.as_str()).and_then(integer)
     }
 
     fn text(self, key: Key) -> Option<&'a ArcStr> {

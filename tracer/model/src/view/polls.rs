@@ -78,7 +78,7 @@ pub fn resume_limit_ns(duration_ns: u64) -> u64 {
     WAKE_UP_NS.max(duration_ns / RESUME_DIVISOR)
 }
 
-/// Returns the value of a duration attribute. Zipkin's tags are text.
+/// Returns the value of a duration attribute.
 pub fn nanoseconds(value: &Value) -> Option<u64> {
-    u64::try_from(value.as_int().or_else(|| value.as_str()?.parse().ok())?).ok()
+    u64::try_from(super::integer(value)?).ok()
 }

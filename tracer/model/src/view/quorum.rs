@@ -1,5 +1,6 @@
 //! What a leader recorded about the quorum of a request; `docs/spans.md` has the convention.
 
+use super::{integer, parse_integer};
 use crate::{ArcStr, Span, Value};
 
 /// The attribute that marks such a span: the store whose ack completed the quorum.
@@ -18,9 +19,8 @@ pub struct RecordedQuorum {
 impl RecordedQuorum {
     /// Reads a span; `None` if it has no such attributes.
     pub fn of(span: &Span) -> Option<RecordedQuorum> {
-        let Value::Int(completed_by) = span.attribute(COMPLETED_BY)? else { return None };
         Some(RecordedQuorum {
-            completed_by: *completed_by,
+            completed_by: integer(span.attribute(COMPLETED_BY)?)?,
             voters: list(span, "quorum.voters"),
             missing: list(span, "quorum.missing"),
         })
@@ -50,7 +50,7 @@ fn stores(list: &str) -> impl Iterator<Item = i64> {
     /// Maximum number of voters that are read: several times those of any real Raft group.
     const MAX_VOTERS: usize = 32;
 
-    list.split(',').take(MAX_VOTERS).filter_map(|store| store.trim().parse().ok())
+    list.split(',').take(MAX_VOTERS).filter_map(parse_integer)
 }
 
 #[cfg(test)]

@@ -93,5 +93,5 @@ pub fn busy_percent(span: &Span) -> Option<u8> {
 
 /// Parses the value of [`MESSAGE_BYTES`]. It saturates at 4 GiB.
 pub fn bytes(size: &Value) -> Option<u32> {
-    u32::try_from(size.as_int()?.min(u32::MAX.into())).ok()
+    u32::try_from(super::integer(size)?.min(u32::MAX.into())).ok()
 }

@@ -42,7 +42,7 @@ impl ResponseCode {
     /// Returns the code that an attribute records, if any.
     fn of(attribute: &Attribute) -> Option<ResponseCode> {
         let Attribute { key, value } = attribute;
-        let number = || value.as_int().or_else(|| value.as_str()?.trim().parse().ok());
+        let number = || super::integer(value);
 
         match &**key {
             // The last key is that of Google Cloud Trace.

@@ -1,6 +1,6 @@
 //! The spans in which a Raft store records its own state; `docs/spans.md` has the convention.
 
-use crate::{Span, Value};
+use crate::Span;
 
 /// The attribute that marks such a span: how long the state had lasted when the span started.
 pub const ELAPSED: &str = "raft.elapsed_ns";
@@ -159,8 +159,5 @@ impl StoreFact {
 }
 
 fn integer(span: &Span, key: &str) -> Option<i64> {
-    match span.attribute(key)? {
-        Value::Int(number) => Some(*number),
-        _ => None,
-    }
+    span.attribute(key).and_then(super::integer)
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_model::internal::view::integer;
 use raftlens_model::{ArcStr, Resource, Value, find};
 
 /// Maximum number of processes that are counted: ten runs of the most stores that have a timeline.
@@ -25,7 +26,7 @@ impl ProcessTotals {
         let keys = [format!("raftlens.total.{kind}"), format!("raftlens.total.failed_{kind}")];
 
         for Resource { attributes } in resources {
-            let count = |key: &str| u64::try_from(find(attributes, key)?.as_int()?).ok();
+            let count = |key: &str| u64::try_from(integer(find(attributes, key)?)?).ok();
             let (Some(requests), Some(failed)) = (count(&keys[0]), count(&keys[1])) else {
                 continue;
             };

@@ -13,7 +13,7 @@ use raftlens_model::internal::view::recorded::{self, Dropped, Sampling};
 use raftlens_model::internal::view::store_facts::{self, StoreFact, ThreadTimes};
 use raftlens_model::internal::view::targets::is_peer_key;
 use raftlens_model::internal::view::{
-    Gap, Key, LinkView, SpanSet, SpanView, failure_of, longest_gap, masked_warnings,
+    Gap, Key, LinkView, SpanSet, SpanView, failure_of, longest_gap, masked_warnings, parse_integer,
 };
 use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, SpanKind, TraceId, Value};
 
@@ -458,6 +458,7 @@ impl<'a> SpanView<'a> for CompactSpanView<'a> {
     fn number(self, key: Key) -> Option<i64> {
         match self.fields(key)? {
             Field::Number(_, number) => Some(*number),
+            Field::Text(_, text) => parse_integer(text),
             _ => None,
         }
     }

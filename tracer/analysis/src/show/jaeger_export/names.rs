@@ -2,7 +2,8 @@
 
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::read_stages::StageRole;
-use raftlens_model::{Attribute, Span, Value, WaitState};
+use raftlens_model::internal::view::integer;
+use raftlens_model::{Attribute, Span, WaitState};
 
 use super::builder::text;
 use crate::attribution::raft::attribution::Share;
@@ -76,9 +77,9 @@ pub(super) fn readable(attributes: &[Attribute]) -> impl Iterator<Item = Attribu
         key != "owner" && !hidden.iter().any(|prefix| key.starts_with(prefix))
     };
     attributes.iter().filter(matters).map(|attribute| {
-        match (attribute.key.strip_suffix("_ns"), &attribute.value) {
-            (Some(key), Value::Int(ns)) => {
-                let sign = if *ns < 0 { "-" } else { "" };
+        match (attribute.key.strip_suffix("_ns"), integer(&attribute.value)) {
+            (Some(key), Some(ns)) => {
+                let sign = if ns < 0 { "-" } else { "" };
                 text(key, format!("{sign}{}", write_duration(ns.unsigned_abs())))
             }
             _ => attribute.clone(),

@@ -4,7 +4,7 @@
 
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::read_stages::StageRole;
-use raftlens_model::internal::view::Key;
+use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_model::{Span, SpanEvent, SpanKind};
 
 use super::builder::{BuilderBar, Services, TraceBuilder, text};
@@ -28,8 +28,7 @@ pub(super) fn draw(
     events: Vec<SpanEvent>,
 ) {
     let spans = &assembly.traces().spans;
-    let store =
-        |at: usize| spans.get(at).and_then(|span| span.attribute(Key::Store.as_str())?.as_int());
+    let store = |at: usize| spans.get(at)?.number(Key::Store);
     let own = store(root).or_else(|| assembly.descendants(root).into_iter().find_map(store));
     let whole = Span {
         name: names::request_name(&recorded.name).into(),

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use raftlens_model::Span;
 use raftlens_model::conventions::{FILE, FUNCTION, LINE};
 use raftlens_model::internal::profile;
+use raftlens_model::internal::view::integer;
 
 use crate::graph::span_source::{Placement, SpanSite};
 use crate::graph::units;
@@ -19,8 +20,8 @@ const LINE_ADVICE: &str = "pass the Rust crate that makes these spans, and recor
 /// Returns the site of a span. The second names of the attributes are those of earlier semantic conventions.
 pub fn site_of(span: &Span) -> SpanSite {
     let text = |keys: [&str; 2]| keys.into_iter().find_map(|key| span.text(key));
-    let line = [LINE, "code.lineno"].into_iter().find_map(|key| span.attribute(key));
-    let line = line.and_then(|value| value.as_int().or_else(|| value.as_str()?.parse().ok()));
+    let line =
+        [LINE, "code.lineno"].into_iter().find_map(|key| span.attribute(key)).and_then(integer);
 
     let module = text(["code.module.name", "code.namespace"]).or_else(|| profile::module_of(span));
     SpanSite {

@@ -3,6 +3,7 @@
 //! Their names follow [`raftlens_model::conventions`].
 
 use raftlens_model::conventions::{EVENT_CASE, EVENT_STRUCT, EVENT_VARIABLE, FIELDS, FLOW, LINE};
+use raftlens_model::internal::view::integer;
 use raftlens_model::{Span, SpanEvent, SpanKind, TraceSet, Value, find};
 
 use crate::graph::flow_graph::{EdgeKind, NodeKind};
@@ -38,9 +39,7 @@ pub(super) fn event_text<'a>(event: &'a SpanEvent, key: &str) -> Option<&'a str>
 }
 /// The line, also where a producer wrote its number as text.
 pub(super) fn source_line(span: &Span) -> Option<u32> {
-    let value = span.attribute(LINE)?;
-    let number = value.as_int().or_else(|| value.as_str().and_then(|text| text.parse().ok()))?;
-    u32::try_from(number).ok().filter(|line| *line > 0)
+    u32::try_from(integer(span.attribute(LINE)?)?).ok().filter(|line| *line > 0)
 }
 /// The node kind of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -76,7 +75,7 @@ pub(super) fn edge_kind(event: &SpanEvent) -> EdgeKind {
 pub(super) fn waits(span: &Span) -> impl Iterator<Item = (&str, u64)> {
     span.attributes.iter().filter_map(|attribute| {
         let name = attribute.key.strip_prefix("wait.")?.strip_suffix("_ns")?;
-        Some((name, u64::try_from(attribute.value.as_int()?).ok().filter(|ns| *ns > 0)?))
+        Some((name, u64::try_from(integer(&attribute.value)?).ok().filter(|ns| *ns > 0)?))
     })
 }
 /// Returns the time that a call spent between two processes, if it crossed any and the spans show it.

@@ -12,7 +12,7 @@ use raftlens_model::internal::client_names::{STATEMENT_KEYS, derived_name, first
 use raftlens_model::internal::operation_names::{OperationName, shape};
 use raftlens_model::internal::profile;
 use raftlens_model::internal::request_names::ROUTE;
-use raftlens_model::internal::view::SpanView as _;
+use raftlens_model::internal::view::{SpanView as _, integer};
 use raftlens_model::{ArcStr, Span, SpanEvent, SpanKind, TraceSet};
 
 use super::routes::{Routes, service_of};
@@ -373,7 +373,7 @@ impl<'a> Namer<'a> {
                 FUNCTION => function = attribute.value.as_str(),
                 "code.module.name" | "code.namespace" => place.module = attribute.value.as_str(),
                 profile::CATEGORY => place.module = profile::module_of(span),
-                LINE | "code.lineno" => place.line = attribute.value.as_int(),
+                LINE | "code.lineno" => place.line = integer(&attribute.value),
                 "db.system.name" | "db.system" => place.database = attribute.value.as_str(),
                 _ => {}
             }
