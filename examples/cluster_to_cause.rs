@@ -15,9 +15,9 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     // The store: each of these reads waits for a quorum.
     let cluster = raftlens_cluster::start(ClusterConfig::new("data", Vec::new())).await?;
     for count in 0..100 {
-        if count == 80 {
-            cluster.delay_link(StoreId(1), StoreId(2), Duration::from_millis(100));
-            cluster.delay_link(StoreId(1), StoreId(3), Duration::from_millis(100));
+        if count == 90 {
+            cluster.delay_link(StoreId(1), StoreId(2), Duration::from_millis(400));
+            cluster.delay_link(StoreId(1), StoreId(3), Duration::from_millis(400));
         }
         cluster.client().read(b"key", ReadFrom::LeaderQuorum).await?;
     }

@@ -27,9 +27,9 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     let client = cluster.client();
     for count in 0..100 {
-        if count == 80 {
-            cluster.delay_link(StoreId(1), StoreId(2), Duration::from_millis(100));
-            cluster.delay_link(StoreId(1), StoreId(3), Duration::from_millis(100));
+        if count == 90 {
+            cluster.delay_link(StoreId(1), StoreId(2), Duration::from_millis(400));
+            cluster.delay_link(StoreId(1), StoreId(3), Duration::from_millis(400));
         }
         client.read(b"key", ReadFrom::LeaderQuorum).instrument(info_span!("checkout")).await?;
     }

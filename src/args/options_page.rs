@@ -1,6 +1,6 @@
 //! Generates `docs/options.md` from the clap definitions, and tests that the page is current.
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test --bin raftlens options_page` rewrites it.
+//! The page is a snapshot.
 
 use clap::{Arg, Command, CommandFactory as _};
 
@@ -103,9 +103,5 @@ fn page() -> String {
 
 #[test]
 fn the_page_matches_the_help_texts() {
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        std::fs::write(PAGE, page()).unwrap();
-    }
-    let is_current = std::fs::read_to_string(PAGE).unwrap() == page();
-    assert!(is_current, "{PAGE} is out of date: run this test with UPDATE_GOLDENFILES=1");
+    raftlens_test_support::snapshot::assert_snapshot(PAGE, &page());
 }

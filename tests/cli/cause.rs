@@ -5,7 +5,8 @@ use std::path::Path;
 use crate::program;
 
 #[test]
-fn the_command_in_a_report_shows_the_entry_with_the_advice_of_that_report() {
+#[ignore = "medium: slow without optimization"]
+fn the_command_in_a_report_shows_the_entry_with_the_advice_of_that_report_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     let run = |words: &str| program::stdout_of_line(directory.path(), words);
     run("sim --inject disk_sync --conditions none --seeds 3 -o run");
@@ -43,7 +44,8 @@ fn every_listed_label_can_be_looked_up_without_quotes_long_test() {
 }
 
 #[test]
-fn a_word_finds_its_entry_and_one_that_no_entry_has_is_a_usage_error() {
+#[ignore = "medium: slow without optimization"]
+fn a_word_finds_its_entry_and_one_that_no_entry_has_is_a_usage_error_medium_test() {
     let here = Path::new(".");
     for (word, label) in [
         ("fsync", "disk_sync"),

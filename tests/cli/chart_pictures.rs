@@ -1,11 +1,9 @@
 //! Checks that the SVG next to the hand-written chart in `dot/` matches what `raftlens` draws now.
-//!
-//! `UPDATE_GOLDENFILES=1 cargo test --test cli chart_pictures::` (`make pictures`) regenerates
-//! it. Review the diff.
 
 use std::fs;
 use std::path::Path;
 
+use raftlens_test_support::snapshot::assert_snapshot;
 use raftlens_viz::internal::{Embedded, Layout as _, layout_violations, sized};
 use raftlens_viz::{DotOptions, FlowGraph};
 
@@ -19,17 +17,10 @@ fn drawn(chart: &Path) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-fn assert_is_current(picture: &Path, drawn: &str) {
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        fs::write(picture, drawn).unwrap();
-    }
-    let kept = fs::read_to_string(picture).unwrap_or_default();
-    assert!(kept == drawn, "{} differs: UPDATE_GOLDENFILES=1 writes it again", picture.display());
-}
-
 /// The simulator repeats this run exactly.
 #[test]
-fn only_the_call_flow_of_slow_has_the_diagnosis() {
+#[ignore = "medium: slow without optimization"]
+fn only_the_call_flow_of_slow_has_the_diagnosis_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     let raftlens = |line: &str| {
         let output = program::succeed(program::command(directory.path()).args(line.split(' ')));
@@ -52,7 +43,7 @@ fn only_the_call_flow_of_slow_has_the_diagnosis() {
 #[test]
 fn the_committed_svg_is_up_to_date() {
     let chart = Path::new(HAND_WRITTEN);
-    assert_is_current(&chart.with_extension("svg"), &drawn(chart));
+    assert_snapshot(chart.with_extension("svg"), &drawn(chart));
 }
 
 #[test]

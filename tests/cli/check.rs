@@ -49,7 +49,8 @@ fn replace_in_file(file: &Path, old: &str, new: &str) {
 }
 
 #[test]
-fn the_hand_written_chart_matches_the_source() {
+#[ignore = "medium: slow without optimization"]
+fn the_hand_written_chart_matches_the_source_medium_test() {
     let output = check(root(), &[CHART, "--source", "core/src"]);
     assert!(output.status.success(), "{}{}", text(&output.stdout), text(&output.stderr));
     assert!(text(&output.stdout).contains("no mismatches"));

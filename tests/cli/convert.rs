@@ -58,7 +58,8 @@ fn the_extension_selects_the_format_and_traces_round_trip() {
 }
 
 #[test]
-fn every_format_gives_the_same_chart() {
+#[ignore = "medium: slow without optimization"]
+fn every_format_gives_the_same_chart_medium_test() {
     let directory = directory();
     let draw = |name: &str| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
@@ -145,7 +146,8 @@ fn a_corrupt_file_is_rejected_or_read_partially() {
 }
 
 #[test]
-fn invalid_arguments_are_rejected_and_leave_no_files() {
+#[ignore = "medium: slow without optimization"]
+fn invalid_arguments_are_rejected_and_leave_no_files_medium_test() {
     let directory = directory();
     fs::write(directory.path().join("prose.txt"), "hello\n").unwrap();
     // (arguments, exit code, what the message must say)
@@ -177,7 +179,8 @@ fn invalid_arguments_are_rejected_and_leave_no_files() {
 }
 
 #[test]
-fn generic_spans_in_a_directory_are_used_only_without_other_traces() {
+#[ignore = "medium: slow without optimization"]
+fn generic_spans_in_a_directory_are_used_only_without_other_traces_medium_test() {
     let directory = directory();
     let inner = directory.path().join("run");
     fs::create_dir(&inner).unwrap();
@@ -195,7 +198,8 @@ fn generic_spans_in_a_directory_are_used_only_without_other_traces() {
 }
 
 #[test]
-fn an_inferred_mapping_is_printed_and_can_be_corrected() {
+#[ignore = "medium: slow without optimization"]
+fn an_inferred_mapping_is_printed_and_can_be_corrected_medium_test() {
     let directory = directory();
     let run = |args: &[&str]| convert(directory.path(), args);
     let save = |name: &str, content: &str| fs::write(directory.path().join(name), content).unwrap();

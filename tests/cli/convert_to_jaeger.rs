@@ -147,7 +147,8 @@ fn a_simulated_run_arrives_in_the_view_of_the_export_and_ends_now_long_test() {
 }
 
 #[test]
-fn two_sends_of_a_run_share_no_trace() {
+#[ignore = "medium: slow without optimization"]
+fn two_sends_of_a_run_share_no_trace_medium_test() {
     let directory = simulated_run();
     let [first, second] =
         [(); 2].map(|()| trace_ids(&shown(&sent(directory.path(), &format!("{RUN} --slow")).0)));
@@ -187,7 +188,8 @@ fn a_response_code_is_sent_without_a_status() {
 }
 
 #[test]
-fn spans_that_do_not_arrive_are_an_error() {
+#[ignore = "medium: slow without optimization"]
+fn spans_that_do_not_arrive_are_an_error_medium_test() {
     let directory = services(1);
     let responding = |status: &'static str, body: &'static str| {
         Server::start(move |_, _| response(status, body)).url
@@ -212,7 +214,8 @@ fn spans_that_do_not_arrive_are_an_error() {
 }
 
 #[test]
-fn a_rejection_ends_the_send_and_says_how_much_has_arrived() {
+#[ignore = "medium: slow without optimization"]
+fn a_rejection_ends_the_send_and_says_how_much_has_arrived_medium_test() {
     let directory = services(5_000);
     let server = Server::start(|number, _| match number {
         1 => response("429 Too Many Requests", ""),
@@ -231,7 +234,8 @@ fn a_rejection_ends_the_send_and_says_how_much_has_arrived() {
 }
 
 #[test]
-fn a_partial_success_fails_the_command_only_after_all_requests() {
+#[ignore = "medium: slow without optimization"]
+fn a_partial_success_fails_the_command_only_after_all_requests_medium_test() {
     let partial_success = r#"{"partialSuccess":{"rejectedSpans":"2","errorMessage":"too old"}}"#;
     let server = Server::start(move |_, _| response("200 OK", partial_success));
 
@@ -258,7 +262,8 @@ fn headers_go_only_to_the_origin_that_they_were_configured_for() {
 }
 
 #[test]
-fn every_span_arrives_once_after_temporary_failures_and_a_size_limit() {
+#[ignore = "medium: slow without optimization"]
+fn every_span_arrives_once_after_temporary_failures_and_a_size_limit_medium_test() {
     let server = Server::start(|number, _| match number {
         1 => response("400 Bad Request", "http: request body too large"),
         2 => response("503 Service Unavailable", "high memory usage"),
@@ -282,7 +287,8 @@ fn every_span_arrives_once_after_temporary_failures_and_a_size_limit() {
 }
 
 #[test]
-fn large_spans_are_sent_in_requests_of_at_most_one_mebibyte() {
+#[ignore = "medium: slow without optimization"]
+fn large_spans_are_sent_in_requests_of_at_most_one_mebibyte_medium_test() {
     let directory = services(100);
     let path = directory.path().join(SERVICES);
     let mut traces = format::read(&fs::read(&path).unwrap()[..]).unwrap().traces;
@@ -318,7 +324,8 @@ fn the_headers_and_the_compression_for_traces_apply() {
 
 #[cfg(unix)]
 #[test]
-fn an_interrupt_says_how_many_spans_have_arrived() {
+#[ignore = "medium: slow without optimization"]
+fn an_interrupt_says_how_many_spans_have_arrived_medium_test() {
     use std::process::{Command, Stdio};
     use std::sync::mpsc;
 

@@ -36,7 +36,8 @@ fn run(micros: u64, more: Option<&str>) -> String {
 }
 
 #[test]
-fn runs_are_compared_and_drawn() {
+#[ignore = "medium: slow without optimization"]
+fn runs_are_compared_and_drawn_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     let at = |name: &str| directory.path().join(name);
     fs::write(at("before.json"), run(100, Some("c"))).unwrap();
@@ -101,7 +102,8 @@ fn incomparable_inputs_are_rejected() {
 }
 
 #[test]
-fn a_shorter_lease_is_one_table_of_read_modes() {
+#[ignore = "medium: slow without optimization"]
+fn a_shorter_lease_is_one_table_of_read_modes_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     for (name, world) in [("before", "world"), ("after", "world lease=5ms renew-by-tick=off")] {
         let script =

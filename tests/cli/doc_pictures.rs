@@ -1,9 +1,11 @@
 //! Each SVG picture in the README and the manual is what the commands above it draw.
 //!
-//! `make pictures` writes them again. Only the visible texts are compared, since links have line numbers.
+//! Only the visible texts are compared, since links have line numbers.
 
 use std::fs;
 use std::path::{Path, PathBuf};
+
+use raftlens_test_support::snapshot::assert_snapshot_part;
 
 use crate::program;
 use crate::recipes::texts;
@@ -72,12 +74,6 @@ fn each_picture_is_what_its_commands_draw_long_test() {
 
     for Picture { path, commands } in all {
         assert!(!commands.is_empty(), "{} has no command above it", path.display());
-        let svg = drawn(&commands);
-        if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-            fs::write(&path, &svg).unwrap();
-        }
-
-        let stored = fs::read_to_string(&path).unwrap();
-        assert_eq!(texts(&stored), texts(&svg), "{}: run `make pictures`", path.display());
+        assert_snapshot_part(&path, &drawn(&commands), texts);
     }
 }

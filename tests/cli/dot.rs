@@ -51,7 +51,8 @@ fn macros_are_expanded_and_errors_name_their_line() {
 }
 
 #[test]
-fn previous_layout_keeps_node_order() {
+#[ignore = "medium: slow without optimization"]
+fn previous_layout_keeps_node_order_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path();
     fs::write(path.join("old.dot"), "digraph { rankdir=LR; a -> {d c b} }").unwrap();

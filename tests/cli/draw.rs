@@ -37,7 +37,8 @@ fn width(png: &[u8]) -> u32 {
 }
 
 #[test]
-fn png_and_pdf_are_drawn_from_traces_and_charts() {
+#[ignore = "medium: slow without optimization"]
+fn png_and_pdf_are_drawn_from_traces_and_charts_medium_test() {
     let directory = inputs();
     for input in ["trace.json", "chart.dot"] {
         let png = run_ok(draw(directory.path(), &[input, "-f", "png"]));
@@ -51,7 +52,8 @@ fn png_and_pdf_are_drawn_from_traces_and_charts() {
 }
 
 #[test]
-fn heat_is_in_the_colours_and_in_the_legend() {
+#[ignore = "medium: slow without optimization"]
+fn heat_is_in_the_colours_and_in_the_legend_medium_test() {
     let directory = inputs();
     let plain = run_ok(draw(directory.path(), &["trace.json", "--heat", "none"]));
     assert!(!String::from_utf8(plain).unwrap().contains(" heat"));
@@ -76,7 +78,8 @@ fn svg_has_the_search_script_unless_disabled() {
 }
 
 #[test]
-fn direction_accepts_graphviz_and_d2_names() {
+#[ignore = "medium: slow without optimization"]
+fn direction_accepts_graphviz_and_d2_names_medium_test() {
     let directory = inputs();
     let text = |args: &[&str]| String::from_utf8(run_ok(draw(directory.path(), args))).unwrap();
     for (word, same) in [("down", "TB"), ("RIGHT", "lr"), ("left", "RL"), ("up", "BT")] {
@@ -104,7 +107,8 @@ fn an_editor_link_has_the_absolute_path_of_a_relative_source() {
 }
 
 #[test]
-fn invalid_options_are_rejected_with_a_reason() {
+#[ignore = "medium: slow without optimization"]
+fn invalid_options_are_rejected_with_a_reason_medium_test() {
     let directory = inputs();
     let rows: [(&[&str], &str); 6] = [
         (&["trace.json", "-f", "svg", "--scale", "2"], "PNG and PDF"),

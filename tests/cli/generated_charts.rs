@@ -59,7 +59,8 @@ fn a_name_draws_its_recipe_with_the_counts_of_the_run() {
 }
 
 #[test]
-fn steps_that_take_no_simulated_time_stand_in_the_order_of_the_code() {
+#[ignore = "medium: slow without optimization"]
+fn steps_that_take_no_simulated_time_stand_in_the_order_of_the_code_medium_test() {
     let run = recorded(SCRIPT);
     let (dot, _) = draw(run.path(), "script.otlp.jsonl --chart read_index -f dot");
 
@@ -70,7 +71,8 @@ fn steps_that_take_no_simulated_time_stand_in_the_order_of_the_code() {
 }
 
 #[test]
-fn a_run_without_the_root_of_a_recipe_gets_the_whole_chart() {
+#[ignore = "medium: slow without optimization"]
+fn a_run_without_the_root_of_a_recipe_gets_the_whole_chart_medium_test() {
     let run = recorded(SCRIPT);
     let (svg, messages) = draw(run.path(), "script.otlp.jsonl --chart transfer_leader");
 
@@ -79,7 +81,8 @@ fn a_run_without_the_root_of_a_recipe_gets_the_whole_chart() {
 }
 
 #[test]
-fn a_renewal_and_a_transfer_each_have_their_chart() {
+#[ignore = "medium: slow without optimization"]
+fn a_renewal_and_a_transfer_each_have_their_chart_medium_test() {
     let run = recorded(&fs::read_to_string("dot/lease.sim").unwrap());
 
     let (svg, messages) = draw(run.path(), "script.otlp.jsonl --chart renew_lease");
@@ -106,7 +109,8 @@ fn a_log_gives_its_times_to_the_generated_chart() {
 }
 
 #[test]
-fn a_source_does_not_contradict_a_generated_chart() {
+#[ignore = "medium: slow without optimization"]
+fn a_source_does_not_contradict_a_generated_chart_medium_test() {
     let run = recorded(SCRIPT);
     fs::write(run.path().join("lib.rs"), "struct Peer; impl Peer { fn propose(&self) {} }")
         .unwrap();
@@ -120,7 +124,8 @@ fn a_source_does_not_contradict_a_generated_chart() {
 }
 
 #[test]
-fn a_directory_gets_the_operations_that_have_a_node_of_the_chart() {
+#[ignore = "medium: slow without optimization"]
+fn a_directory_gets_the_operations_that_have_a_node_of_the_chart_medium_test() {
     let run = recorded(SCRIPT);
     let (_, messages) = draw(run.path(), "script.otlp.jsonl --chart inspect -o charts/");
 

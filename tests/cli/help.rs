@@ -15,7 +15,8 @@ fn subcommands() -> Vec<String> {
 }
 
 #[test]
-fn help_is_short_and_has_an_example_for_each_subcommand() {
+#[ignore = "medium: slow without optimization"]
+fn help_is_short_and_has_an_example_for_each_subcommand_medium_test() {
     let help = program::stdout(".", &["--help"]);
     assert!(help.lines().count() < 50, "{help}");
     assert!(!help.contains("More:"), "a subcommand is in no group of src/args/help.rs:\n{help}");
@@ -35,7 +36,8 @@ fn help_is_short_and_has_an_example_for_each_subcommand() {
 }
 
 #[test]
-fn only_the_long_help_has_rare_options() {
+#[ignore = "medium: slow without optimization"]
+fn only_the_long_help_has_rare_options_medium_test() {
     for (subcommand, common, rare) in [
         ("slow", "--baseline", "--mask-sql"),
         ("draw", "--root", "--aspect"),
@@ -48,7 +50,8 @@ fn only_the_long_help_has_rare_options() {
 }
 
 #[test]
-fn completions_and_man_pages_cover_every_subcommand() {
+#[ignore = "medium: slow without optimization"]
+fn completions_and_man_pages_cover_every_subcommand_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     let pages = directory.path().join("man1");
     program::stdout(".", &["man", pages.to_str().unwrap()]);

@@ -106,7 +106,8 @@ fn x_of(axis: Node<'_, '_>, time: &str) -> f64 {
 }
 
 #[test]
-fn a_timeline_counts_and_marks_the_failed_reads() {
+#[ignore = "medium: slow without optimization"]
+fn a_timeline_counts_and_marks_the_failed_reads_medium_test() {
     let input = Input::simulate(PARTITION);
     let (svg, failed) = (input.draw("slow", "--picture timeline"), input.failed_reads());
     let total: usize = failed.values().map(Vec::len).sum();
@@ -186,7 +187,8 @@ fn the_timeline_of_a_flight_recorder_dump_says_that_it_is_a_sample_long_test() {
 }
 
 #[test]
-fn the_timeline_of_services_beyond_the_window_says_that_it_is_a_sample() {
+#[ignore = "medium: slow without optimization"]
+fn the_timeline_of_services_beyond_the_window_says_that_it_is_a_sample_medium_test() {
     let input = Input::of(synthetic_services::make(1).traces);
     assert!(!input.draw("slow", "--picture timeline").contains("sample"));
 

@@ -8,8 +8,8 @@ use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use serde_json::Value;
 
-use crate::invariants::command::Sandbox;
 use crate::production::Run;
+use crate::sandbox::Sandbox;
 
 const INPUT: &str = "in.otlp.jsonl";
 const SMALL_WINDOW: [&str; 2] = ["--window", "1MiB"];
@@ -122,7 +122,8 @@ fn raft_spans_long_test() {
 }
 
 #[test]
-fn the_second_pass_corrects_skewed_clocks() {
+#[ignore = "medium: slow without optimization"]
+fn the_second_pass_corrects_skewed_clocks_medium_test() {
     let mut traces = services(1_000);
     let root = traces.spans.iter().find(|span| span.parent_span_id.is_none()).unwrap().resource;
     let service = |at: u32| traces.resources[at as usize].service_name();
@@ -152,7 +153,8 @@ fn requests_beyond_the_sample_are_counted_exported_and_explained_long_test() {
 }
 
 #[test]
-fn standard_input_is_read_twice() {
+#[ignore = "medium: slow without optimization"]
+fn standard_input_is_read_twice_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     let (sandbox, path) = (Sandbox::new(), directory.path().join(INPUT));
     raftlens_tracer::format::write_file(&services(1_000), &path, Format::OtlpJsonLines).unwrap();
@@ -168,7 +170,8 @@ fn standard_input_is_read_twice() {
 }
 
 #[test]
-fn a_trace_that_exceeds_the_window_is_loaded_whole() {
+#[ignore = "medium: slow without optimization"]
+fn a_trace_that_exceeds_the_window_is_loaded_whole_medium_test() {
     let mut traces = services(2_000);
     traces.spans.iter_mut().for_each(|span| span.trace_id = TraceId(1));
 
@@ -178,7 +181,8 @@ fn a_trace_that_exceeds_the_window_is_loaded_whole() {
 }
 
 #[test]
-fn an_unknown_trace_is_an_error() {
+#[ignore = "medium: slow without optimization"]
+fn an_unknown_trace_is_an_error_medium_test() {
     let arguments = [&["explain", INPUT, "feedfeedfeed"][..], &SMALL_WINDOW].concat();
     let (status, stderr) = with_input(services(1_000)).stderr(&arguments);
     assert!(status == Some(1) && stderr.contains("trace feedfeedfeed not found"), "{stderr}");
@@ -208,7 +212,8 @@ fn a_parent_in_another_file_makes_no_orphan() {
 }
 
 #[test]
-fn a_streamed_conversion_lists_duplicates_in_its_json() {
+#[ignore = "medium: slow without optimization"]
+fn a_streamed_conversion_lists_duplicates_in_its_json_medium_test() {
     let mut traces = services(2_000);
     traces.spans.push(traces.spans[0].clone());
 

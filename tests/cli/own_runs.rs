@@ -62,15 +62,12 @@ fn run_page(path: &str) -> tempfile::TempDir {
 
 #[cfg(unix)]
 fn assert_picture(drawn: &Path, stored: &str) {
-    let drawn = fs::read_to_string(drawn).unwrap();
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        fs::write(stored, &drawn).unwrap();
-    }
-    assert!(fs::read_to_string(stored).unwrap() == drawn, "{stored}: UPDATE_GOLDENFILES=1");
+    raftlens_test_support::snapshot::assert_snapshot(stored, &fs::read_to_string(drawn).unwrap());
 }
 
 #[test]
-fn a_script_of_a_hundred_reads_gets_a_chart_that_fits_a_screen() {
+#[ignore = "medium: slow without optimization"]
+fn a_script_of_a_hundred_reads_gets_a_chart_that_fits_a_screen_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     run_with_lease(directory.path(), "5ms");
 
@@ -161,7 +158,8 @@ fn each_incident_of_the_gallery_has_its_injected_cause_long_test() {
 }
 
 #[test]
-fn two_scripts_share_no_trace_id() {
+#[ignore = "medium: slow without optimization"]
+fn two_scripts_share_no_trace_id_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     let [long, short] = ["86ms", "5ms"].map(|lease| {
         run_with_lease(directory.path(), lease);
@@ -179,7 +177,8 @@ fn two_scripts_share_no_trace_id() {
 }
 
 #[test]
-fn an_export_of_slow_reads_has_a_typical_read_with_the_same_stages() {
+#[ignore = "medium: slow without optimization"]
+fn an_export_of_slow_reads_has_a_typical_read_with_the_same_stages_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     let script = "world\nelect n1\nrepeat 5ms for 300ms read n1 k quorum\n\
                   slow n1->n2,n3 10ms\nrepeat 25ms for 250ms read n1 k quorum\n";

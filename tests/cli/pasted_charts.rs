@@ -1,6 +1,6 @@
 //! Recipes and DOT files are read as editors, web pages and chats leave them.
 
-use crate::invariants::command::Sandbox;
+use crate::sandbox::Sandbox;
 
 const RECIPE: &str =
     "# The calls of main.\nsource = \"app.rs\"\nroot = \"main\"\nshow = [\"pay\"]\n";
@@ -12,7 +12,8 @@ fn with_source() -> Sandbox {
 }
 
 #[test]
-fn a_recipe_gives_the_same_chart_however_it_was_pasted() {
+#[ignore = "medium: slow without optimization"]
+fn a_recipe_gives_the_same_chart_however_it_was_pasted_medium_test() {
     let draw = |recipe: &str| {
         let sandbox = with_source();
         sandbox.write_text("flow.toml", recipe);
@@ -53,7 +54,8 @@ fn a_page_may_have_such_a_recipe_too() {
 }
 
 #[test]
-fn dot_may_end_its_lines_with_carriage_returns() {
+#[ignore = "medium: slow without optimization"]
+fn dot_may_end_its_lines_with_carriage_returns_medium_test() {
     let sandbox = with_source();
     let draw = |line_end: &str, name: &str| {
         let style = "// The style.\n#define BOX shape=box\n";

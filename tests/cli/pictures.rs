@@ -1,5 +1,5 @@
 //! The five rules of `docs/pictures.md`, on simulated clusters and generated services. `SEEDS=A..B`
-//! runs other seeds, and `UPDATE_GOLDENFILES=1` redraws the manual's timeline.
+//! runs other seeds.
 
 use std::collections::{BTreeSet, HashSet};
 use std::fs;
@@ -18,7 +18,8 @@ use roxmltree::{Document, Node};
 
 use crate::production::{Run, seeds};
 use crate::program::stdout_of_line;
-use crate::sequence::{accented, assert_legible};
+use crate::sequence::assert_legible;
+use raftlens_test_support::svg::accented;
 
 const MS: u64 = 1_000_000;
 
@@ -195,7 +196,8 @@ fn check_simulated_clusters(sweep: Sweep) {
 }
 
 #[test]
-fn the_rules_hold_for_simulated_clusters() {
+#[ignore = "medium: slow without optimization"]
+fn the_rules_hold_for_simulated_clusters_medium_test() {
     check_simulated_clusters(Sweep::First(2));
 }
 
@@ -224,7 +226,8 @@ fn check_services_with_long_names(sweep: Sweep) {
 }
 
 #[test]
-fn the_rules_hold_for_generated_services_with_long_names() {
+#[ignore = "medium: slow without optimization"]
+fn the_rules_hold_for_generated_services_with_long_names_medium_test() {
     check_services_with_long_names(Sweep::First(3));
 }
 

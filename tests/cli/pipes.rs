@@ -51,7 +51,8 @@ fn dot_is_recognised_by_content() {
 }
 
 #[test]
-fn a_closed_pipe_is_no_error() {
+#[ignore = "medium: slow without optimization"]
+fn a_closed_pipe_is_no_error_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     fs::write(directory.path().join("t.csv"), HEADER.to_owned() + &chain(1, 2)).unwrap();
     for subcommand in ["slow", "explain", "draw", "convert"] {
@@ -68,7 +69,8 @@ fn a_closed_pipe_is_no_error() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn a_full_device_is_an_error_and_no_panic() {
+#[ignore = "medium: slow without optimization"]
+fn a_full_device_is_an_error_and_no_panic_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     fs::write(directory.path().join("t.csv"), HEADER.to_owned() + &chain(1, 2)).unwrap();
     let full = || fs::File::options().write(true).open("/dev/full").unwrap();
@@ -81,7 +83,8 @@ fn a_full_device_is_an_error_and_no_panic() {
 }
 
 #[test]
-fn a_damaged_file_of_a_directory_is_named_and_the_others_are_read() {
+#[ignore = "medium: slow without optimization"]
+fn a_damaged_file_of_a_directory_is_named_and_the_others_are_read_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     fs::create_dir(directory.path().join("run")).unwrap();
     for trace in 1..=3 {
@@ -116,7 +119,8 @@ fn a_damaged_file_of_a_directory_is_named_and_the_others_are_read() {
 }
 
 #[test]
-fn more_files_than_may_be_open_are_all_read() {
+#[ignore = "medium: slow without optimization"]
+fn more_files_than_may_be_open_are_all_read_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     for trace in 1..=300 {
         let path = directory.path().join(format!("{trace}.csv"));

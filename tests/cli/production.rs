@@ -17,8 +17,8 @@ use rand::seq::SliceRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::Value;
 
-use crate::invariants::command::Sandbox;
 use crate::program;
+use crate::sandbox::Sandbox;
 
 const MS: u64 = 1_000_000;
 
@@ -267,7 +267,8 @@ fn the_headline_names_the_mechanism_long_test() {
 }
 
 #[test]
-fn a_recurring_fault_has_its_period_and_a_missing_store_is_named() {
+#[ignore = "medium: slow without optimization"]
+fn a_recurring_fault_has_its_period_and_a_missing_store_is_named_medium_test() {
     let mut run = Run::with_fault("leader-disk", "disk_sync", "load,skew");
     let report = run.report();
     assert!((2_500 * MS..3_700 * MS).contains(&report.findings[0].impact.period_ns.unwrap()));
@@ -283,7 +284,8 @@ fn a_recurring_fault_has_its_period_and_a_missing_store_is_named() {
 }
 
 #[test]
-fn distance_is_a_finding_only_if_the_leader_is_far_from_all_clients() {
+#[ignore = "medium: slow without optimization"]
+fn distance_is_a_finding_only_if_the_leader_is_far_from_all_clients_medium_test() {
     assert!(Run::new(1, "none", "distance,dump").report().findings.is_empty());
     let mut run = Run::new(1, "none", "distance");
     assert!(run.report().findings.is_empty());
@@ -297,13 +299,15 @@ fn distance_is_a_finding_only_if_the_leader_is_far_from_all_clients() {
 }
 
 #[test]
-fn a_seed_gives_the_same_run() {
+#[ignore = "medium: slow without optimization"]
+fn a_seed_gives_the_same_run_medium_test() {
     let [first, second] = [(); 2].map(|()| Run::new(7, "random", "random"));
     assert!(first.truth == second.truth && first.traces == second.traces);
 }
 
 #[test]
-fn an_export_shows_a_message_to_a_blocked_store_as_queued() {
+#[ignore = "medium: slow without optimization"]
+fn an_export_shows_a_message_to_a_blocked_store_as_queued_medium_test() {
     let sandbox = Sandbox::new();
     sandbox.write(
         "run.otlp.jsonl",

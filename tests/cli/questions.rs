@@ -1,10 +1,10 @@
 //! Checks that every picture of `dot/QUESTIONS.md` matches what `raftlens` draws now.
-//!
-//! `UPDATE_GOLDENFILES=1 cargo test --test cli questions::` regenerates them. Review the diff.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+
+use raftlens_test_support::snapshot::assert_snapshot;
 
 use crate::program;
 
@@ -29,18 +29,10 @@ fn drawn() -> BTreeMap<String, String> {
 #[test]
 fn the_pictures_are_those_of_today() {
     let drawn = drawn();
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        fs::create_dir_all(kept()).unwrap();
-        for (name, text) in &drawn {
-            fs::write(kept().join(name), text).unwrap();
-        }
+    for (name, text) in &drawn {
+        assert_snapshot(kept().join(name), text);
     }
-    let kept = files(&kept());
-    let names = |files: &BTreeMap<String, String>| files.keys().cloned().collect::<Vec<_>>();
-    assert_eq!(names(&kept), names(&drawn), "UPDATE_GOLDENFILES=1 writes the pictures again");
-    for (name, text) in &kept {
-        assert!(drawn[name] == *text, "{name} differs: UPDATE_GOLDENFILES=1 writes it again");
-    }
+    assert_eq!(Vec::from_iter(files(&kept()).keys()), Vec::from_iter(drawn.keys()));
 }
 
 #[test]

@@ -188,7 +188,8 @@ fn a_normal_read_in_the_trace_of_a_slow_one_is_not_of_the_finding() {
 }
 
 #[test]
-fn the_map_and_the_chart_of_a_sample_say_that_it_is_one() {
+#[ignore = "medium: slow without optimization"]
+fn the_map_and_the_chart_of_a_sample_say_that_it_is_one_medium_test() {
     let all = reads_of_another_store();
     let mut kept = all.clone();
     for root in kept.spans.iter_mut().filter(|span| span.parent_span_id.is_none()) {
@@ -202,7 +203,8 @@ fn the_map_and_the_chart_of_a_sample_say_that_it_is_one() {
 }
 
 #[test]
-fn the_map_of_two_runs_has_both_counts() {
+#[ignore = "medium: slow without optimization"]
+fn the_map_of_two_runs_has_both_counts_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     let script = include_str!("../../examples/lease.sim");
     simulate(&directory, "long", script);
@@ -218,7 +220,8 @@ fn the_map_of_two_runs_has_both_counts() {
 }
 
 #[test]
-fn a_source_changes_no_count_of_a_wait() {
+#[ignore = "medium: slow without optimization"]
+fn a_source_changes_no_count_of_a_wait_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     simulate(&directory, "run", MIXED);
     fs::create_dir_all(directory.path().join("other/src")).unwrap();

@@ -128,7 +128,8 @@ fn a_stated_edge_is_marked_and_leads_on() {
 }
 
 #[test]
-fn a_saved_command_draws_the_same_chart() {
+#[ignore = "medium: slow without optimization"]
+fn a_saved_command_draws_the_same_chart_medium_test() {
     let project = Project::new();
     for options in [
         "--root ship --hide pad --notes off --width 400",
@@ -176,7 +177,8 @@ fn a_page_gets_one_image_per_recipe_and_reads_the_source_once() {
 }
 
 #[test]
-fn a_wrong_recipe_names_its_line_and_overwrites_nothing() {
+#[ignore = "medium: slow without optimization"]
+fn a_wrong_recipe_names_its_line_and_overwrites_nothing_medium_test() {
     let project = Project::new();
     let rows = [
         (

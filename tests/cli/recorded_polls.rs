@@ -3,7 +3,7 @@
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
 
-use crate::invariants::command::Sandbox;
+use crate::sandbox::Sandbox;
 
 const MS: u64 = 1_000_000;
 const REQUESTS: u64 = 100;
@@ -91,7 +91,8 @@ fn the_cancelled_loser_of_a_race_has_no_share() {
 }
 
 #[test]
-fn a_task_has_a_share_only_if_its_end_woke_its_parent() {
+#[ignore = "medium: slow without optimization"]
+fn a_task_has_a_share_only_if_its_end_woke_its_parent_medium_test() {
     for (resumed_ms, is_awaited) in [(0, true), (300, false)] {
         let sandbox = record(|number, delay| {
             let task =

@@ -88,7 +88,8 @@ fn a_slow_read_has_every_row_of_a_fast_one() {
 }
 
 #[test]
-fn the_healthy_direction_of_a_link_has_no_long_transit() {
+#[ignore = "medium: slow without optimization"]
+fn the_healthy_direction_of_a_link_has_no_long_transit_medium_test() {
     for (fault, read) in
         [("slow n2,n3->n1 60ms", "read n1 k"), ("lose n2,n3->n1 60%", "read n1 k quorum")]
     {
@@ -113,7 +114,8 @@ fn the_overview_has_the_transit_and_only_the_reads_that_waited_for_a_quorum() {
 }
 
 #[test]
-fn an_engine_that_overloads_the_raft_thread_is_still_the_cause() {
+#[ignore = "medium: slow without optimization"]
+fn an_engine_that_overloads_the_raft_thread_is_still_the_cause_medium_test() {
     for (burden, cause) in [("blocks 30", "engine_blocks 2"), ("snapshots", "engine_snapshot 2")] {
         let each = if burden == "snapshots" { "15ms" } else { "500us" };
         let (run, _) = replay(&format!(

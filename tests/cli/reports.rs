@@ -1,10 +1,11 @@
-//! The wording and layout of the reports on traces, as golden files in `reports/`.
+//! The wording and layout of the reports on traces, as snapshots in `reports/`.
 //!
-//! `UPDATE_GOLDENFILES=1` rewrites them. Other tests assert on JSON fields.
+//! Other tests assert on JSON fields.
 
+use std::fs;
 use std::path::Path;
-use std::{env, fs};
 
+use raftlens_test_support::snapshot::assert_snapshot;
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::{
     Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
@@ -19,13 +20,8 @@ const MS: u64 = 1_000_000;
 const REQUESTS: u64 = 400;
 
 #[track_caller]
-fn assert_golden(name: &str, report: &str) {
-    let path = Path::new("tests/cli/reports").join(name);
-    if env::var_os("UPDATE_GOLDENFILES").is_some() {
-        fs::write(&path, report).unwrap();
-    }
-    let golden = fs::read_to_string(&path).unwrap();
-    assert!(report == golden, "{name} differs; UPDATE_GOLDENFILES=1 accepts this:\n{report}");
+fn assert_report(name: &str, report: &str) {
+    assert_snapshot(Path::new("tests/cli/reports").join(name), report);
     let is_wrapped = report.lines().all(|line| line.chars().count() <= 100);
     assert!(is_wrapped || name.ends_with(".md"), "{report}");
 }
@@ -95,11 +91,12 @@ fn example(directory: &Path, report: &str) -> String {
 }
 
 #[test]
-fn slow_after_a_deploy() {
+#[ignore = "medium: slow without optimization"]
+fn slow_after_a_deploy_medium_test() {
     let shop = shop(|number| (if number < REQUESTS * 2 / 3 { "1.4.0" } else { "1.5.0" }, 1));
     let report = program::stdout_of_line(shop.path(), "slow traces.jsonl");
-    assert_golden("deploy.txt", &report);
-    assert_golden(
+    assert_report("deploy.txt", &report);
+    assert_report(
         "deploy.md",
         &program::stdout_of_line(shop.path(), "slow traces.jsonl --format markdown"),
     );
@@ -109,10 +106,11 @@ fn slow_after_a_deploy() {
 }
 
 #[test]
-fn explain_an_n_plus_one() {
+#[ignore = "medium: slow without optimization"]
+fn explain_an_n_plus_one_medium_test() {
     let shop = shop(|number| ("1.4.0", if number % 8 == 5 { 40 } else { 1 }));
     let report = program::stdout_of_line(shop.path(), "slow traces.jsonl");
-    assert_golden("n_plus_one.txt", &example(shop.path(), &report));
+    assert_report("n_plus_one.txt", &example(shop.path(), &report));
 }
 
 #[test]
@@ -130,6 +128,6 @@ fn slow_and_explain_on_raft_reads() {
     fs::rename(traces.unwrap(), directory.join("reads.jsonl")).unwrap();
     let report = program::stdout_of_line(directory, "slow reads.jsonl");
     assert!(report.lines().count() <= 24, "{report}");
-    assert_golden("reads.txt", &report);
-    assert_golden("read.txt", &example(directory, &report));
+    assert_report("reads.txt", &report);
+    assert_report("read.txt", &example(directory, &report));
 }

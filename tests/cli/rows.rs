@@ -6,7 +6,7 @@ use raftlens_tracer::internal::model::read_stages::{STAGES, StageRole};
 use raftlens_tracer::model::{Span, SpanId};
 use serde_json::Value;
 
-use crate::invariants::command::Sandbox;
+use crate::sandbox::Sandbox;
 
 const RUN: &str = "run/seed-1.otlp.jsonl";
 
@@ -57,7 +57,8 @@ fn parents_in_jaeger(export: &str, name: &str) -> Vec<String> {
 }
 
 #[test]
-fn each_stage_of_a_quorum_read_is_in_the_svg_and_in_the_jaeger_export() {
+#[ignore = "medium: slow without optimization"]
+fn each_stage_of_a_quorum_read_is_in_the_svg_and_in_the_jaeger_export_medium_test() {
     use StageRole::{ApplyReads, Call, Inspect, Propose, Request, Route};
 
     let sandbox = simulated();
@@ -129,7 +130,8 @@ fn check_causes(step: usize) {
 }
 
 #[test]
-fn every_output_shows_each_cause() {
+#[ignore = "medium: slow without optimization"]
+fn every_output_shows_each_cause_medium_test() {
     check_causes(60);
 }
 

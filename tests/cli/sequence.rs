@@ -1,6 +1,4 @@
 //! Sequence diagrams: `explain -o`, `draw --sequence` and the library, on every kind of input.
-//!
-//! `UPDATE_GOLDENFILES=1 cargo test --test cli sequence::` redraws the picture of the README.
 
 use std::fs;
 use std::ops::Range;
@@ -14,19 +12,9 @@ use raftlens_tracer::model::{
 use raftlens_viz::sequence::{mermaid, svg};
 
 use crate::program;
+use raftlens_test_support::svg::accented;
 
 const US: u64 = 1_000;
-
-/// Returns the visible text within the elements of the class `finding`.
-pub(crate) fn accented(svg: &str) -> String {
-    let document = roxmltree::Document::parse(svg).unwrap();
-    let is_finding = |node: roxmltree::Node<'_, '_>| {
-        node.attribute("class").is_some_and(|class| class.split(' ').any(|name| name == "finding"))
-    };
-    let texts = document.descendants().filter(|node| node.has_tag_name("text"));
-    let texts = texts.filter(|text| text.ancestors().any(is_finding));
-    texts.filter_map(|text| text.text()).collect::<Vec<_>>().join("\n")
-}
 
 /// Asserts that the picture fits a page, and that no two lines of text overlap.
 pub(crate) fn assert_legible(svg: &str) {
@@ -208,7 +196,8 @@ fn repeated_calls_are_one_loop() {
 }
 
 #[test]
-fn fifty_services_and_ten_thousand_spans_are_summarized_around_the_cause() {
+#[ignore = "medium: slow without optimization"]
+fn fifty_services_and_ten_thousand_spans_are_summarized_around_the_cause_medium_test() {
     let mut wide = Recording::default();
     let root = wide.span("gateway", "GET /", None, 0..2_000_000);
     for number in 0..10_000 {
@@ -249,7 +238,8 @@ fn text_from_traces_stays_text() {
 }
 
 #[test]
-fn extreme_timestamps_are_drawn() {
+#[ignore = "medium: slow without optimization"]
+fn extreme_timestamps_are_drawn_medium_test() {
     let times = [0, 1, u64::MAX / 2, u64::MAX];
     for case in 0..times.len().pow(4) {
         let time = |digit: u32| times[case / times.len().pow(digit) % times.len()];
@@ -331,7 +321,8 @@ fn concurrent_work_in_one_process_has_a_lifeline_per_task() {
 }
 
 #[test]
-fn our_read_names_its_stages_and_mermaid_overlaps_its_waits() {
+#[ignore = "medium: slow without optimization"]
+fn our_read_names_its_stages_and_mermaid_overlaps_its_waits_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     program::stdout_of_line(directory.path(), "sim --inject disk_sync --seeds 7 -o .");
     let text = program::stdout_of_line(directory.path(), "explain seed-7.otlp.jsonl -f mermaid");
@@ -348,7 +339,8 @@ fn our_read_names_its_stages_and_mermaid_overlaps_its_waits() {
 }
 
 #[test]
-fn only_a_message_that_was_late_has_a_time_in_transit() {
+#[ignore = "medium: slow without optimization"]
+fn only_a_message_that_was_late_has_a_time_in_transit_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     let healthy =
         "world renew-by-tick=on; elect n1; write n1 k v; repeat 5ms for 200ms read n3 k replica";

@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use raftlens_test_support::workload::{Fault, Workload};
 use raftlens_tracer::format::Format;
 
-use crate::invariants::command::Sandbox;
+use crate::sandbox::Sandbox;
 
 const HEADER: &str = "trace_id,span_id,service,name,start_time,duration_ms\n";
 const CART: &str =
@@ -40,7 +40,8 @@ fn inputs() -> Sandbox {
 }
 
 #[test]
-fn every_report_has_markdown_color_and_verbose_forms() {
+#[ignore = "medium: slow without optimization"]
+fn every_report_has_markdown_color_and_verbose_forms_medium_test() {
     let sandbox = inputs();
     for command in REPORTS {
         // The two runs differ, and neither has Raft reads to check.
@@ -64,7 +65,8 @@ fn every_report_has_markdown_color_and_verbose_forms() {
 }
 
 #[test]
-fn every_reader_takes_a_thread_count_that_changes_no_result() {
+#[ignore = "medium: slow without optimization"]
+fn every_reader_takes_a_thread_count_that_changes_no_result_medium_test() {
     let sandbox = inputs();
     let others: [&[&str]; 3] = [
         &["draw", "slow.jsonl", "-v"],

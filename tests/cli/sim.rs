@@ -26,7 +26,8 @@ fn behind<'a>(output: &'a str, word: &str) -> &'a str {
 }
 
 #[test]
-fn seeds_with_every_rule_on_are_clean_and_counted() {
+#[ignore = "medium: slow without optimization"]
+fn seeds_with_every_rule_on_are_clean_and_counted_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     let output = run(directory.path(), "sim --seeds 1..4,9 --time 1s --jobs 2");
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));

@@ -8,7 +8,7 @@ use raftlens_tracer::model::{
 use raftlens_viz::{DrawOptions, FlowGraph, draw};
 use serde_json::json;
 
-use crate::invariants::command::Sandbox;
+use crate::sandbox::Sandbox;
 
 const MS: u64 = 1_000_000;
 
@@ -147,7 +147,8 @@ fn a_wrong_recipe_of_spans_is_reported_with_its_line() {
 }
 
 #[test]
-fn check_fails_on_a_new_or_lost_call_and_not_on_other_times_or_lines() {
+#[ignore = "medium: slow without optimization"]
+fn check_fails_on_a_new_or_lost_call_and_not_on_other_times_or_lines_medium_test() {
     let sandbox = with_trace(&ORDER);
     sandbox.write_text("flow.toml", "trace = \"t.jsonl\"\nmax-nodes = 5\n");
     assert_eq!(run(&sandbox, "draw flow.toml").0, 0);
@@ -193,7 +194,8 @@ fn mdbook_gets_the_chart_of_a_trace() {
 }
 
 #[test]
-fn the_stages_of_raft_reads_take_a_recipe_too() {
+#[ignore = "medium: slow without optimization"]
+fn the_stages_of_raft_reads_take_a_recipe_too_medium_test() {
     let sandbox = Sandbox::new();
     sandbox.stdout(&["sim", "--inject", "quorum_network", "--seeds", "1", "-o", "run"]);
     let recipe = r#"trace = "run/seed-1.otlp.jsonl"
@@ -300,7 +302,8 @@ fn a_large_change_between_few_requests_has_both_medians() {
 }
 
 #[test]
-fn a_source_gives_its_words_to_the_command_a_recipe_and_a_diff() {
+#[ignore = "medium: slow without optimization"]
+fn a_source_gives_its_words_to_the_command_a_recipe_and_a_diff_medium_test() {
     let source = "#[instrument] fn order() { Depot.import() }
 struct Depot; impl Depot {
     /// Fetches the goods.
@@ -341,7 +344,8 @@ struct Depot; impl Depot {
 }
 
 #[test]
-fn a_picture_of_an_earlier_layout_passes_the_check_although_it_has_fewer_steps() {
+#[ignore = "medium: slow without optimization"]
+fn a_picture_of_an_earlier_layout_passes_the_check_although_it_has_fewer_steps_medium_test() {
     // Release 0.1.3 drew this log, and had room for only some of its steps.
     let sandbox = Sandbox::new();
     sandbox.write_text("mill.log", include_str!("stored_chart/mill.log"));

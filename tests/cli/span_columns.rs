@@ -3,7 +3,7 @@
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Attribute, Value};
 
-use crate::invariants::command::Sandbox;
+use crate::sandbox::Sandbox;
 use crate::span_charts::{ORDER, Step, requests, run, with_trace};
 
 /// Returns the x of each node of an SVG.
@@ -100,7 +100,8 @@ fn beyond_the_depth_of_its_tree_draw_names_the_limit() {
 }
 
 #[test]
-fn a_released_picture_of_raft_reads_passes_until_a_stage_is_gone() {
+#[ignore = "medium: slow without optimization"]
+fn a_released_picture_of_raft_reads_passes_until_a_stage_is_gone_medium_test() {
     // Release 0.1.5 drew it, with nodes for the response and for Raft's messages.
     let sandbox = Sandbox::new();
     sandbox.stdout(&["sim", "--inject", "quorum_network", "--seeds", "1", "-o", "run"]);

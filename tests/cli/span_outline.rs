@@ -3,7 +3,7 @@
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Attribute, Value};
 
-use crate::invariants::command::Sandbox;
+use crate::sandbox::Sandbox;
 use crate::span_charts::{ORDER, Step, edges, requests, run, with_trace};
 
 /// Returns the rows of an outline: whether each is marked, and its name with its indentation.
@@ -53,7 +53,8 @@ fn the_outline_has_counts_and_times_and_marks_the_drawn_steps() {
 }
 
 #[test]
-fn a_long_outline_fits_two_screens_and_says_how_to_get_the_rest() {
+#[ignore = "medium: slow without optimization"]
+fn a_long_outline_fits_two_screens_and_says_how_to_get_the_rest_medium_test() {
     let names = (0..300_u16).map(|at| [at / 20, at % 20].map(|it| char::from(b'g' + it as u8)));
     let leaves = names.map(|name| (&*String::from_iter(name).leak(), Some(0), 1, 2));
     let sandbox = with_trace(&Vec::from_iter([ORDER[0]].into_iter().chain(leaves)));
@@ -67,7 +68,8 @@ fn a_long_outline_fits_two_screens_and_says_how_to_get_the_rest() {
 }
 
 #[test]
-fn each_name_of_an_outline_works_in_show_hide_and_root() {
+#[ignore = "medium: slow without optimization"]
+fn each_name_of_an_outline_works_in_show_hide_and_root_medium_test() {
     let steps: [Step; 8] = [
         ("order", None, 0, 100),
         ("new", Some(0), 1, 9),

@@ -49,7 +49,8 @@ fn a_fault_that_slows_reads_and_writes_is_one_finding_long_test() {
 }
 
 #[test]
-fn a_late_merge_and_the_delayed_appends_behind_it_are_both_findings() {
+#[ignore = "medium: slow without optimization"]
+fn a_late_merge_and_the_delayed_appends_behind_it_are_both_findings_medium_test() {
     // The injector holds the appends of the target region, so its writes wait for the network.
     let directory = tempfile::tempdir().unwrap();
     let report = report(directory.path(), "split_or_merge", 2);
@@ -63,7 +64,8 @@ fn a_late_merge_and_the_delayed_appends_behind_it_are_both_findings() {
 }
 
 #[test]
-fn a_run_without_a_fault_has_writes_and_no_finding() {
+#[ignore = "medium: slow without optimization"]
+fn a_run_without_a_fault_has_writes_and_no_finding_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     let report = report(directory.path(), "none", 2);
     let writes = &report["budgets"][1];

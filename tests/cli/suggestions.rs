@@ -1,9 +1,10 @@
 //! An error suggests the command that was probably meant.
 
-use crate::invariants::command::Sandbox;
+use crate::sandbox::Sandbox;
 
 #[test]
-fn errors_suggest_the_likely_command() {
+#[ignore = "medium: slow without optimization"]
+fn errors_suggest_the_likely_command_medium_test() {
     let sandbox = Sandbox::new();
     sandbox.write_text("app.rs", "fn main() {}\n");
     sandbox.write_text("a.sim", include_str!("../../examples/lease.sim"));

@@ -57,12 +57,14 @@ fn slow_apply(task_ms: u64) -> String {
 }
 
 #[test]
-fn half_the_apply_time_also_removes_its_queue() {
+#[ignore = "medium: slow without optimization"]
+fn half_the_apply_time_also_removes_its_queue_medium_test() {
     assert_eq!(predicts(&slow_apply(46), "apply_lag_replica=-50%", &slow_apply(23)), Some(true));
 }
 
 #[test]
-fn a_link_that_is_always_slow_is_a_fault_despite_its_jitter() {
+#[ignore = "medium: slow without optimization"]
+fn a_link_that_is_always_slow_is_a_fault_despite_its_jitter_medium_test() {
     let script = |low_us: u64| {
         let jitter =
             format!("slow * {low_us}us\nrun 50ms\nslow * {}us\nrun 50ms\n", low_us * 9 / 8);
@@ -72,7 +74,8 @@ fn a_link_that_is_always_slow_is_a_fault_despite_its_jitter() {
 }
 
 #[test]
-fn another_lease_is_predicted_and_an_unsafe_one_refused() {
+#[ignore = "medium: slow without optimization"]
+fn another_lease_is_predicted_and_an_unsafe_one_refused_medium_test() {
     let script =
         |lease| format!("world lease={lease}\nelect n1\nslow * 6ms\nrepeat 25ms for 1s read n1 k");
     assert_eq!(predicts(&script("20ms"), "lease=86ms", &script("86ms")), Some(true));
@@ -86,7 +89,8 @@ fn another_lease_is_predicted_and_an_unsafe_one_refused() {
 }
 
 #[test]
-fn a_converted_script_gives_the_recorded_reads_and_a_change_its_map() {
+#[ignore = "medium: slow without optimization"]
+fn a_converted_script_gives_the_recorded_reads_and_a_change_its_map_medium_test() {
     let directory = recorded(&slow_apply(46));
     raftlens(directory.path(), &format!("convert {SPANS} -o incident.sim"));
     let script = fs::read_to_string(directory.path().join("incident.sim")).unwrap();
@@ -102,7 +106,8 @@ fn a_converted_script_gives_the_recorded_reads_and_a_change_its_map() {
 }
 
 #[test]
-fn a_replay_that_does_not_match_predicts_nothing() {
+#[ignore = "medium: slow without optimization"]
+fn a_replay_that_does_not_match_predicts_nothing_medium_test() {
     // The store does not record an apply task of a follower that is this short.
     let script = slow_apply(8).replace("10ms for", "3ms for");
     let answer = report(recorded(&script).path(), "--what-if read=leader");
@@ -113,7 +118,8 @@ fn a_replay_that_does_not_match_predicts_nothing() {
 }
 
 #[test]
-fn a_sample_and_a_recording_without_usable_settings_predict_nothing() {
+#[ignore = "medium: slow without optimization"]
+fn a_sample_and_a_recording_without_usable_settings_predict_nothing_medium_test() {
     let directory = recorded(&slow_apply(46));
     let spans = fs::read_to_string(directory.path().join(SPANS)).unwrap();
 
@@ -130,7 +136,8 @@ fn a_sample_and_a_recording_without_usable_settings_predict_nothing() {
 }
 
 #[test]
-fn a_store_that_never_came_back_can_be_kept_up() {
+#[ignore = "medium: slow without optimization"]
+fn a_store_that_never_came_back_can_be_kept_up_medium_test() {
     let script = |fault| {
         format!(
             "world\nelect n1\nwrite n1 k v\nr: repeat 10ms for 600ms read n2 k replica\nrun 300ms\n{fault}"
@@ -143,7 +150,8 @@ fn a_store_that_never_came_back_can_be_kept_up() {
 }
 
 #[test]
-fn a_change_that_needs_what_no_span_has_recorded_is_not_predicted() {
+#[ignore = "medium: slow without optimization"]
+fn a_change_that_needs_what_no_span_has_recorded_is_not_predicted_medium_test() {
     let reads = "r: repeat 10ms for 400ms read n1 k";
     for (script, change, reason) in [
         (format!("slow * 4ms\n{reads}"), "read=quorum", "none was recorded"),
@@ -162,7 +170,8 @@ fn a_change_that_needs_what_no_span_has_recorded_is_not_predicted() {
 }
 
 #[test]
-fn a_crash_and_a_transfer_keep_their_commands() {
+#[ignore = "medium: slow without optimization"]
+fn a_crash_and_a_transfer_keep_their_commands_medium_test() {
     let directory = recorded(
         "world\nelect n1\nr: repeat 20ms for 1600ms read leader k quorum\nrun 1200ms\ncrash n3\nrun 200ms\n\
          restart n3\nrun 100ms\ntransfer n2",

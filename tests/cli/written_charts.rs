@@ -417,7 +417,8 @@ fn a_picture_keeps_the_labels_and_calls_nothing_unexecuted() {
 }
 
 #[test]
-fn the_name_of_a_span_stays_text_in_both_languages() {
+#[ignore = "medium: slow without optimization"]
+fn the_name_of_a_span_stays_text_in_both_languages_medium_test() {
     let project = Project::new();
     project.write("c.mmd", "graph LR\n  print_slip --> r[\"render #lt;#quot;page#quot;]\"]\n");
     project.write("c.dot", "digraph { print_slip -> \"render <\\\"page\\\"]\" }");

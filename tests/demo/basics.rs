@@ -220,7 +220,8 @@ fn every_link_of_a_chart_leads_to_a_file() {
 }
 
 #[test]
-fn the_diagram_of_a_lease_read_has_the_stages_that_it_passed() {
+#[ignore = "medium: slow without optimization"]
+fn the_diagram_of_a_lease_read_has_the_stages_that_it_passed_medium_test() {
     let demo = demo();
     let traces = demo.folder.path().join("out/traces.otlp.jsonl");
     let recorded = format::read(&fs::read(&traces).unwrap()[..]).unwrap().traces;

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use raftlens_test_support::pauses::repeat_if_paused;
+use crate::shared_run::real_time_turn;
 
 /// Returns the path of an example binary, which cargo builds next to the CLI.
 fn example(name: &str) -> PathBuf {
@@ -81,18 +81,17 @@ fn explain_file_prints_the_time_budget_and_draws_a_chart() {
 
 #[test]
 fn cluster_to_cause_names_the_slow_links_and_draws_them() {
-    repeat_if_paused(|| {
-        let out = tempfile::tempdir().expect("a folder");
-        let output = Command::new(example("cluster_to_cause")).current_dir(out.path()).output();
-        let output = output.expect("it runs");
-        assert!(
-            String::from_utf8_lossy(&output.stdout).contains("cause[quorum_network]"),
-            "{output:?}"
-        );
+    let _turn = real_time_turn();
+    let out = tempfile::tempdir().expect("a folder");
+    let output = Command::new(example("cluster_to_cause")).current_dir(out.path()).output();
+    let output = output.expect("it runs");
+    assert!(
+        String::from_utf8_lossy(&output.stdout).contains("cause[quorum_network]"),
+        "{output:?}"
+    );
 
-        let map = std::fs::read_to_string(out.path().join("why.svg")).expect("a map");
-        assert!(map.contains("quorum_network") && map.contains("apply_reads"), "{map}");
-    });
+    let map = std::fs::read_to_string(out.path().join("why.svg")).expect("a map");
+    assert!(map.contains("quorum_network") && map.contains("apply_reads"), "{map}");
 }
 
 #[test]
@@ -107,27 +106,26 @@ fn the_readme_shows_the_body_of_cluster_to_cause() {
 }
 
 #[test]
-fn own_opentelemetry_exports_a_fault_that_the_analysis_names() {
-    repeat_if_paused(|| {
-        use raftlens_tracer::internal::receiver::{Receiver, Settings};
+#[ignore = "medium: slow without optimization"]
+fn own_opentelemetry_exports_a_fault_that_the_analysis_names_medium_test() {
+    let _turn = real_time_turn();
+    use raftlens_tracer::internal::receiver::{Receiver, Settings};
 
-        let out = tempfile::tempdir().expect("a folder");
-        let (path, runtime) = (out.path().join("sent.otlp.jsonl"), tokio::runtime::Runtime::new());
-        let settings = Settings::new("127.0.0.1:0,0".parse().expect("ports"), &path);
-        let runtime = runtime.expect("threads");
-        let receiver = runtime.block_on(Receiver::start(settings)).expect("a receiver");
+    let out = tempfile::tempdir().expect("a folder");
+    let (path, runtime) = (out.path().join("sent.otlp.jsonl"), tokio::runtime::Runtime::new());
+    let settings = Settings::new("127.0.0.1:0,0".parse().expect("ports"), &path);
+    let runtime = runtime.expect("threads");
+    let receiver = runtime.block_on(Receiver::start(settings)).expect("a receiver");
 
-        let endpoint = format!("http://{}", receiver.grpc().expect("a port"));
-        let mut command = Command::new(example("own_opentelemetry"));
-        let status = command.env("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint).status();
-        assert!(status.expect("it runs").success());
-        runtime.block_on(receiver.stop()).expect("a file");
+    let endpoint = format!("http://{}", receiver.grpc().expect("a port"));
+    let mut command = Command::new(example("own_opentelemetry"));
+    let status = command.env("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint).status();
+    assert!(status.expect("it runs").success());
+    runtime.block_on(receiver.stop()).expect("a file");
 
-        let report =
-            raftlens_tracer::analyze([&path], &Default::default()).expect("spans").to_string();
-        assert!(
-            report.contains("cause[quorum_network]") && report.contains("shop checkout"),
-            "{report}"
-        );
-    });
+    let report = raftlens_tracer::analyze([&path], &Default::default()).expect("spans").to_string();
+    assert!(
+        report.contains("cause[quorum_network]") && report.contains("shop checkout"),
+        "{report}"
+    );
 }

@@ -3,13 +3,14 @@
 
 use std::path::Path;
 
-use raftlens_test_support::pauses::repeat_if_paused;
 use serde_json::Value;
 
 use crate::program;
+use crate::shared_run::real_time_turn;
 
 /// Runs a cluster with a fault, and returns its report.
 fn inject(cause: &str, folder: &Path) -> Value {
+    let _turn = real_time_turn();
     let written =
         program::json(folder, &["sim", "--inject", cause, "--real", "--seeds", "1", "-o", "."]);
     assert_eq!(written["runs"], 1);
@@ -21,26 +22,24 @@ fn inject(cause: &str, folder: &Path) -> Value {
 #[cfg_attr(not(feature = "rocksdb"), ignore = "needs --features rocksdb; `make test` runs it")]
 fn a_cause_that_is_planted_is_among_those_named() {
     for cause in ["read_index_late", "apply_lag_replica", "epoch_change"] {
-        repeat_if_paused(|| {
-            let folder = tempfile::tempdir().unwrap();
-            let folder = folder.path();
-            let found = inject(cause, folder);
-            let truth = std::fs::read(folder.join("truth.json")).unwrap();
-            let truth: Value = serde_json::from_slice(&truth).unwrap();
-            let run = &truth["runs"][0];
-            assert_eq!(run["driver"], "real");
-            assert_eq!(run["causes"], serde_json::json!([cause]));
-            let planted = &run["planted"][0];
-            assert!(planted["to_ns"].as_u64() > planted["from_ns"].as_u64(), "{planted}");
+        let folder = tempfile::tempdir().unwrap();
+        let folder = folder.path();
+        let found = inject(cause, folder);
+        let truth = std::fs::read(folder.join("truth.json")).unwrap();
+        let truth: Value = serde_json::from_slice(&truth).unwrap();
+        let run = &truth["runs"][0];
+        assert_eq!(run["driver"], "real");
+        assert_eq!(run["causes"], serde_json::json!([cause]));
+        let planted = &run["planted"][0];
+        assert!(planted["to_ns"].as_u64() > planted["from_ns"].as_u64(), "{planted}");
 
-            let groups = found["groups"].as_array().unwrap();
-            let named = groups.iter().find(|group| group["name"] == cause);
-            let named = named.unwrap_or_else(|| panic!("{cause} is not among {groups:#?}"));
-            let evidence = named["slowest"][0]["evidence"].as_array().unwrap();
-            assert!(!evidence.is_empty(), "{named}");
-            let score = program::json(folder, &["slow", ".", "--score", "truth.json"]);
-            assert_eq!(score["runs"], 1);
-        });
+        let groups = found["groups"].as_array().unwrap();
+        let named = groups.iter().find(|group| group["name"] == cause);
+        let named = named.unwrap_or_else(|| panic!("{cause} is not among {groups:#?}"));
+        let evidence = named["slowest"][0]["evidence"].as_array().unwrap();
+        assert!(!evidence.is_empty(), "{named}");
+        let score = program::json(folder, &["slow", ".", "--score", "truth.json"]);
+        assert_eq!(score["runs"], 1);
     }
 }
 

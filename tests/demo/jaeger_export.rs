@@ -167,7 +167,8 @@ fn jaeger_export_and_full_record_give_the_same_verdicts_and_charts_long_test() {
 }
 
 #[test]
-fn slow_reads_file_has_the_same_causes_as_the_full_record() {
+#[ignore = "medium: slow without optimization"]
+fn slow_reads_file_has_the_same_causes_as_the_full_record_medium_test() {
     let folder = demo_dir();
     let causes = |file: &str| {
         let said: Value =
@@ -182,7 +183,8 @@ fn slow_reads_file_has_the_same_causes_as_the_full_record() {
 }
 
 #[test]
-fn two_reads_are_compared_by_their_waits() {
+#[ignore = "medium: slow without optimization"]
+fn two_reads_are_compared_by_their_waits_medium_test() {
     let folder = demo_dir();
     let all = shown(&folder.join("slow_reads.jaeger.json"));
     let mut reads: Vec<&Span> = all.spans.iter().filter(|it| it.text("cause").is_some()).collect();

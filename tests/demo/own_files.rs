@@ -15,7 +15,8 @@ fn first_error(out: &Path) -> String {
 }
 
 #[test]
-fn each_file_of_a_demo_is_replaceable_until_someone_else_writes_it() {
+#[ignore = "medium: slow without optimization"]
+fn each_file_of_a_demo_is_replaceable_until_someone_else_writes_it_medium_test() {
     let directory = tempfile::tempdir().unwrap();
     let out = directory.path();
     copy_demo_output(out);

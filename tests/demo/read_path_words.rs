@@ -161,7 +161,8 @@ fn the_six_charts_have_their_conditions_and_their_data_long_test() {
 }
 
 #[test]
-fn the_charts_fit_a_screen_with_their_frames_and_whole_quotes_and_no_count() {
+#[ignore = "medium: slow without optimization"]
+fn the_charts_fit_a_screen_with_their_frames_and_whole_quotes_and_no_count_medium_test() {
     let frames = [
         ("inspect", "raft-rs"),
         ("read_index", "raft-rs"),

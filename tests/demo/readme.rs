@@ -27,7 +27,8 @@ fn run(script: &str, folder: &Path) {
 
 #[cfg(unix)]
 #[test]
-fn readme_commands_work() {
+#[ignore = "medium: slow without optimization"]
+fn readme_commands_work_medium_test() {
     // The README links to the guide for an export, whose command also reads the demo's traces.
     let guide = include_str!("../../docs/jaeger.md");
     let (_, export) = guide.split_once("## Export for the Jaeger UI").unwrap();

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 use std::process::Output;
-use std::sync::OnceLock;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use crate::program;
 
@@ -13,10 +13,17 @@ pub(crate) struct Demo {
     pub(crate) output: Output,
 }
 
+/// Waits until no other test measures the latencies of a real cluster.
+pub(crate) fn real_time_turn() -> MutexGuard<'static, ()> {
+    static TURN: Mutex<()> = Mutex::new(());
+    TURN.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 /// Runs the demo on the first call.
 pub(crate) fn demo() -> &'static Demo {
     static DEMO: OnceLock<Demo> = OnceLock::new();
     DEMO.get_or_init(|| {
+        let _turn = real_time_turn();
         let folder = tempfile::tempdir().unwrap();
         let temporary = folder.path().join("tmp");
         fs::create_dir(&temporary).unwrap();

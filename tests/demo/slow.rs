@@ -175,7 +175,8 @@ fn a_window_that_is_too_small_says_so_and_reads_twice_for_charts_long_test() {
 }
 
 #[test]
-fn the_time_of_all_reads_is_told_when_asked() {
+#[ignore = "medium: slow without optimization"]
+fn the_time_of_all_reads_is_told_when_asked_medium_test() {
     let folder = tempfile::tempdir().unwrap();
     copy_demo_output(folder.path());
     let arguments = ["slow", "traces.otlp.jsonl", "--totals", "--what-if", "quorum=-100%"];
@@ -306,7 +307,8 @@ fn carts(micros: u64) -> String {
 }
 
 #[test]
-fn a_slower_run_ends_with_a_code_of_its_own() {
+#[ignore = "medium: slow without optimization"]
+fn a_slower_run_ends_with_a_code_of_its_own_medium_test() {
     let folder = tempfile::tempdir().unwrap();
     for (name, micros) in [("before.json", 5_000), ("same.json", 5_200), ("slower.json", 8_000)] {
         fs::write(folder.path().join(name), carts(micros)).unwrap();

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, LazyLock};
 
+use raftlens_test_support::snapshot::assert_snapshot;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::SourceModel;
 use raftlens_viz::internal::recipe::Recipe;
@@ -83,18 +84,18 @@ fn to_dot(graph: &FlowGraph) -> String {
 }
 
 #[test]
+fn the_program_embeds_the_words_of_the_recipes() {
+    let stored = Vec::from_iter(from_source().iter().map(|(name, recipe, graph)| {
+        let (edits, words) = (recipe.edits(), &graph.annotations.words);
+        json!({ "name": name, "title": recipe.title, "root": recipe.root, "edits": edits, "words": words })
+    }));
+    assert_snapshot(EMBEDDED, &(serde_json::to_string_pretty(&stored).unwrap() + "\n"));
+}
+
+#[test]
 fn the_demo_draws_the_recipes() {
     let charts = from_source();
     assert_eq!(charts.len(), 8);
-
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        let stored = charts.iter().map(|(name, recipe, graph)| {
-            let (edits, words) = (recipe.edits(), &graph.annotations.words);
-            json!({ "name": name, "title": recipe.title, "root": recipe.root, "edits": edits, "words": words })
-        });
-        let text = serde_json::to_string_pretty(&Vec::from_iter(stored)).unwrap();
-        return fs::write(EMBEDDED, text + "\n").unwrap();
-    }
 
     for (name, _, graph) in charts.iter().filter(|(_, recipe, _)| is_of_demo(recipe)) {
         let out = demo().folder.path().join("out");

@@ -181,7 +181,8 @@ fn check_acknowledgements(sweep: Sweep) {
 }
 
 #[test]
-fn six_who_acknowledged_it_and_when() {
+#[ignore = "medium: slow without optimization"]
+fn six_who_acknowledged_it_and_when_medium_test() {
     check_acknowledgements(FIRST_READS);
 }
 

@@ -364,7 +364,8 @@ fn check_scripts(seeds: Range<u64>) {
 }
 
 #[test]
-fn every_output_has_the_account_of_the_finding() {
+#[ignore = "medium: slow without optimization"]
+fn every_output_has_the_account_of_the_finding_medium_test() {
     // Each script takes six commands, so there are fewer than in the other tests.
     let is_chosen = std::env::var_os("RAFTLENS_ORACLE_SEEDS").is_some();
     check_scripts(if is_chosen { crate::seeds() } else { 0..4 });
@@ -377,6 +378,7 @@ fn every_output_has_the_account_of_the_finding_long_test() {
 }
 
 #[test]
-fn a_lost_read_index_does_not_head_a_wider_fault() {
+#[ignore = "medium: slow without optimization"]
+fn a_lost_read_index_does_not_head_a_wider_fault_medium_test() {
     assert_eq!(check(&LinkScript::generate(163_658), &mut Score::default()), Ok(()));
 }

@@ -265,7 +265,8 @@ fn check_mechanisms(seeds: Range<u64>) {
 }
 
 #[test]
-fn the_three_mechanisms_agree_with_the_simulator() {
+#[ignore = "medium: slow without optimization"]
+fn the_three_mechanisms_agree_with_the_simulator_medium_test() {
     check_mechanisms(crate::seeds());
 }
 

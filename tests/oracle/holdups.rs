@@ -42,7 +42,8 @@ fn without_new_facts(traces: &mut TraceSet) {
 }
 
 #[test]
-fn the_times_of_its_thread_say_why_a_log_write_was_long() {
+#[ignore = "medium: slow without optimization"]
+fn the_times_of_its_thread_say_why_a_log_write_was_long_medium_test() {
     let no_wal = ("engine.wal_ns", Some(0));
     let cases = [
         (vec![], "disk_sync", "slow Raft log fsync on store 1"),
@@ -197,7 +198,8 @@ fn a_pause_comes_before_a_slow_link_only_if_it_costs_more() {
 }
 
 #[test]
-fn noise_changes_neither_the_store_nor_the_period_of_a_fault() {
+#[ignore = "medium: slow without optimization"]
+fn noise_changes_neither_the_store_nor_the_period_of_a_fault_medium_test() {
     let pause = |store: u64, ms: u64| {
         format!(
             "pause raft n{store}; repeat 4ms for {ms}ms read n{store} k replica; resume raft n{store}; run 3s"
@@ -218,7 +220,8 @@ fn noise_changes_neither_the_store_nor_the_period_of_a_fault() {
 }
 
 #[test]
-fn a_long_fault_takes_no_healthy_read() {
+#[ignore = "medium: slow without optimization"]
+fn a_long_fault_takes_no_healthy_read_medium_test() {
     let reads = |ms: u64| format!("repeat 10ms for {ms}ms read n3 k replica");
     let commands = format!(
         "slow * 500us; {}; slow n1<->n3 25ms; {}; run 200ms; slow n1<->n3 500us; run 200ms; {}",

@@ -17,7 +17,8 @@ fn links(finding: &Finding) -> String {
 }
 
 #[test]
-fn a_cut_has_a_direction_if_its_opposite_worked() {
+#[ignore = "medium: slow without optimization"]
+fn a_cut_has_a_direction_if_its_opposite_worked_medium_test() {
     for (fault, load, blamed, headline) in [
         (
             "cut n2,n3->n1",

@@ -118,7 +118,8 @@ fn a_healthy_cluster_records_only_its_start_and_its_first_election() {
 }
 
 #[test]
-fn a_missing_kind_of_fact_never_leads_to_another_fault() {
+#[ignore = "medium: slow without optimization"]
+fn a_missing_kind_of_fact_never_leads_to_another_fault_medium_test() {
     for dropped in ["raft.", "raft.persist", "raft.silence", "raft.election"] {
         let drop = |traces: &mut TraceSet| traces.spans.retain(|it| !it.name.starts_with(dropped));
 

@@ -12,7 +12,8 @@ fn code_lines(text: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn each_rust_block_of_the_docs_is_in_a_compiled_file() {
+#[ignore = "medium: slow without optimization"]
+fn each_rust_block_of_the_docs_is_in_a_compiled_file_medium_test() {
     let files = rust_files();
     let pages = fs::read_dir("docs").unwrap().map(|entry| entry.unwrap().path());
     let pages = pages.filter(|path| path.extension().is_some_and(|it| it == "md"));

@@ -1,13 +1,16 @@
-//! Runs the CLI. The test binaries of the root package include this file, because Cargo gives the path
-//! of the program only to them.
+//! Runs the CLI. A test binary includes this file, because Cargo gives the path of a program only to the
+//! tests of its package.
 #![allow(dead_code, reason = "each test binary uses its part")]
 
 use std::path::Path;
 use std::process::{Command, Output};
 
+/// The path of the CLI, which has the name of its package.
+pub(crate) const PATH: &str = env!(concat!("CARGO_BIN_EXE_", env!("CARGO_PKG_NAME")));
+
 /// Returns the command, to run in `directory`. It exports to no collector that the environment names.
 pub(crate) fn command(directory: impl AsRef<Path>) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+    let mut command = Command::new(PATH);
     command.current_dir(directory);
     for variable in ["ENDPOINT", "PROTOCOL", "TRACES_ENDPOINT", "TRACES_PROTOCOL"] {
         command.env_remove(format!("OTEL_EXPORTER_OTLP_{variable}"));

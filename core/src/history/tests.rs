@@ -129,7 +129,8 @@ fn random_ops(rng: &mut SmallRng) -> Vec<Op> {
 }
 
 #[test]
-fn zones_agree_with_the_search() {
+#[ignore = "medium: slow without optimization"]
+fn zones_agree_with_the_search_medium_test() {
     let (mut yes, mut no) = (0, 0);
     let mut kinds = std::collections::BTreeMap::new();
     for seed in 0..60_000 {

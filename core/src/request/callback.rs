@@ -366,7 +366,11 @@ mod tests {
     fn response_without_receiver_is_dropped() {
         let (callback, receiver) = Callback::<()>::read(RegionId(1));
         drop(receiver);
-        callback
-            .invoke_read(&mut ReadResponse::error(Error::RegionNotFound(RegionId(1)), 0).into());
+
+        let mut slot = ReadResponse::error(Error::RegionNotFound(RegionId(1)), 0).into();
+        callback.invoke_read(&mut slot);
+
+        // A response that stayed in the slot would keep its snapshot alive.
+        assert!(matches!(slot, ResponseSlot::Empty));
     }
 }

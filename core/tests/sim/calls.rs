@@ -47,7 +47,8 @@ fn random_script(seed: u64, options: &str) -> String {
 
 #[test]
 #[allow(clippy::print_stdout, reason = "a test that prints its score")]
-fn a_stale_read_has_the_state_at_its_timestamp_unless_the_safe_ts_is_ignored() {
+#[ignore = "medium: slow without optimization"]
+fn a_stale_read_has_the_state_at_its_timestamp_unless_the_safe_ts_is_ignored_medium_test() {
     let seeds = std::env::var("CALLS_SEEDS").map_or(10, |count| count.parse().unwrap());
     let mut caught = 0;
     for seed in 0..seeds {

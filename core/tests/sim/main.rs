@@ -224,7 +224,8 @@ fn a_response_is_checked_after_its_client_has_given_up() {
 }
 
 #[test]
-fn a_recorded_script_replays_holds_old_regions_and_reseeding() {
+#[ignore = "medium: slow without optimization"]
+fn a_recorded_script_replays_holds_old_regions_and_reseeding_medium_test() {
     use raftlens_core::sim::{RunPath, Turn, prepare_path, run_in, script::play};
 
     let mut config = seconds(2);

@@ -1,14 +1,15 @@
 //! Mutation testing of the safety rules: each is disabled in turn, and random search must detect
 //! that. The search starts from seeds alone, never from a scenario.
 //!
-//! `UPDATE_GOLDENFILES=1` writes the first failing seed of each rule into `mutants.md`, and
-//! `MUTANTS_FIRST` selects other seeds.
+//! The table in `mutants.md` is a snapshot of the first failing seed of each rule. `MUTANTS_FIRST` selects
+//! other seeds.
 
 use std::io::Write as _;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+use expect_test::expect_file;
 use raftlens_core::sim::{RunConfig, Violation, World, operate_in, operators_config, run};
 use raftlens_core::{Outcome, Rule, Rules};
 
@@ -110,8 +111,8 @@ fn the_search_finds_every_disabled_rule() {
     }
 
     assert!(missed.is_empty(), "the search does not find {missed:?}");
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        write_table(&table);
+    if std::env::var_os("MUTANTS_FIRST").is_none() {
+        assert_documented(&table);
     }
 }
 
@@ -124,8 +125,8 @@ fn the_search_finds_no_redundant_rule() {
     }
 }
 
-/// Replaces the table in the documentation.
-fn write_table(table: &str) {
+/// Compares the table with that of the documentation.
+fn assert_documented(table: &str) {
     const BEGIN: &str = "<!-- rules -->\n";
     const END: &str = "<!-- end of rules -->";
     let path = crate_folder().join("tests/sim/mutants.md");
@@ -133,5 +134,6 @@ fn write_table(table: &str) {
 
     let (before, rest) = text.split_once(BEGIN).expect("where the table begins");
     let (_, after) = rest.split_once(END).expect("where it ends");
-    std::fs::write(&path, format!("{before}{BEGIN}{table}{END}{after}")).expect("written");
+    let path = std::path::absolute(path).expect("a path");
+    expect_file![path].assert_eq(&format!("{before}{BEGIN}{table}{END}{after}"));
 }

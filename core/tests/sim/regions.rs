@@ -348,7 +348,8 @@ fn m3_a_leader_that_finds_a_prepared_merge_in_its_log_has_no_lease_of_the_region
 }
 
 #[test]
-fn a_merge_survives_the_crash_of_every_node_at_any_time_of_it() {
+#[ignore = "medium: slow without optimization"]
+fn a_merge_survives_the_crash_of_every_node_at_any_time_of_it_medium_test() {
     let (mut before, mut after) = (0, 0);
     for step in 0..40_u32 {
         let mut world = world();

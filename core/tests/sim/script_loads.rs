@@ -185,7 +185,8 @@ fn a_change_that_happens_prints_nothing_and_a_refusal_is_printed_once() {
 }
 
 #[test]
-fn idle_time_adds_nothing_to_the_story_or_log_of_a_diagram() {
+#[ignore = "medium: slow without optimization"]
+fn idle_time_adds_nothing_to_the_story_or_log_of_a_diagram_medium_test() {
     let kept = |idle: &str| {
         let script =
             format!("world renew-by-tick=on;elect n1;isolate n3;run {idle};read n2 k replica");

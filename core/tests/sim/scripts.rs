@@ -1,46 +1,22 @@
-//! Golden tests: each script in `scenarios/` must reproduce its recorded output.
-//! `UPDATE_GOLDENFILES=1` rewrites the files; review the diff before committing it.
+//! Each script in `scenarios/` is a snapshot: it must reproduce its recorded output.
 
+use std::path::absolute;
 use std::{env, fs};
 
+use expect_test::expect_file;
 use raftlens_core::Rule;
 use raftlens_core::sim::script::{Mistake, play, play_with};
 use raftlens_core::sim::{Invariant, SimError};
 
 use crate::rules::scripts::{Without, folder, scripts, without};
 
-/// The first differing line of both texts.
-fn difference(written: &str, played: &str) -> String {
-    let (mut written, mut played) = (written.lines(), played.lines());
-    let mut number = 0;
-    loop {
-        number += 1;
-        match (written.next(), played.next()) {
-            (Some(one), Some(other)) if one == other => {}
-            (None, None) => return "nothing but line ends".to_owned(),
-            (one, other) => {
-                let (one, other) = (one.unwrap_or("the end"), other.unwrap_or("the end"));
-                return format!(
-                    "line {number}\n    is written as {one}\n    and played as {other}"
-                );
-            }
-        }
-    }
-}
-
 #[test]
 fn every_scenario_plays_as_it_is_written() {
-    let (mut wrong, only) = (Vec::new(), env::var("SCENARIO").unwrap_or_default());
-    let is_update = env::var_os("UPDATE_GOLDENFILES").is_some();
+    let only = env::var("SCENARIO").unwrap_or_default();
     for (name, path, text) in scripts().into_iter().filter(|(name, ..)| name.contains(&only)) {
-        match play(&text, &[]) {
-            Ok(played) if played.text == text => {}
-            Ok(played) if is_update => fs::write(path, played.text).expect("written"),
-            Ok(played) => wrong.push(format!("{name}: {}", difference(&text, &played.text))),
-            Err(error) => wrong.push(format!("{name}: {error}")),
-        }
+        let played = play(&text, &[]).unwrap_or_else(|error| panic!("{name}: {error}"));
+        expect_file![absolute(path).expect("a path")].assert_eq(&played.text);
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 #[test]

@@ -147,7 +147,8 @@ fn fixed_seeds_have_no_violation_long_test() {
 }
 
 #[test]
-fn fixed_operator_runs_converge() {
+#[ignore = "medium: slow without optimization"]
+fn fixed_operator_runs_converge_medium_test() {
     search_with_operators(first_few(FIXED_OPERATORS));
 }
 

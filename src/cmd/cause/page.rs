@@ -1,6 +1,6 @@
 //! Generates the manual's page of causes from the catalog, and tests that it is current.
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test --bin raftlens cause::page` rewrites it.
+//! The page is a snapshot.
 
 use raftlens_tracer::internal::analysis::catalog::{self, Advice, Entry};
 
@@ -64,13 +64,7 @@ fn page() -> String {
 
 #[test]
 fn the_page_matches_the_catalog() {
-    let text = page();
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        std::fs::write(PAGE, &text).unwrap();
-    }
-
-    let is_current = std::fs::read_to_string(PAGE).unwrap() == text;
-    assert!(is_current, "{PAGE} is out of date: run this test with UPDATE_GOLDENFILES=1");
+    raftlens_test_support::snapshot::assert_snapshot(PAGE, &page());
 }
 
 #[test]

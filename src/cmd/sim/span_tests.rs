@@ -266,7 +266,8 @@ fn a_client_learns_nothing_from_a_store_that_dies_during_its_read() {
 }
 
 #[test]
-fn an_idle_leader_that_renews_its_lease_records_no_span() {
+#[ignore = "medium: slow without optimization"]
+fn an_idle_leader_that_renews_its_lease_records_no_span_medium_test() {
     let count = |idle| {
         spans_at(LevelFilter::TRACE, &format!("world renew-by-tick=on; elect n1; run {idle}")).len()
     };

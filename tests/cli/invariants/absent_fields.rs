@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
-use super::command::Sandbox;
 use super::matrix::items;
+use crate::sandbox::Sandbox;
 
 /// A log, in which `«…»` encloses what a version or a setting may omit.
 fn log(rng: &mut StdRng, kind: u64) -> String {

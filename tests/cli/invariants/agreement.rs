@@ -11,7 +11,7 @@ use raftlens_tracer::model::{Resource, Span, SpanId, TraceId, TraceSet};
 use raftlens_viz::{FlowGraph, Options};
 use serde_json::Value;
 
-use super::command::Sandbox;
+use crate::sandbox::Sandbox;
 
 fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().unwrap().iter()
@@ -141,7 +141,8 @@ proptest! {
 }
 
 #[test]
-fn every_subcommand_reports_requests_beside_a_raft_read() {
+#[ignore = "medium: slow without optimization"]
+fn every_subcommand_reports_requests_beside_a_raft_read_medium_test() {
     let fault = Fault::SlowTenant;
     let workload =
         Workload { seed: 7, requests: 200, services: 2, operations: 3, has_fan_out: false, fault };

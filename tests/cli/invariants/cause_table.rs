@@ -8,8 +8,8 @@ use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::Value;
 
-use super::command::Sandbox;
 use super::matrix::items;
+use crate::sandbox::Sandbox;
 
 const INPUT: &str = "run.otlp.pb";
 

@@ -3,8 +3,8 @@
 use raftlens_tracer::format::Format;
 use serde_json::{Value, json};
 
-use super::command::Sandbox;
 use super::matrix::{causes, items, services};
+use crate::sandbox::Sandbox;
 
 /// Calls `edit` on each member named `key`, at any depth.
 fn edit_all(json: &mut Value, key: &str, edit: &dyn Fn(&mut Value)) {
@@ -58,7 +58,8 @@ fn attributes_fit_2048_bytes_and_damage_is_a_gap_long_test() {
 }
 
 #[test]
-fn one_trace_of_an_export_has_its_finding() {
+#[ignore = "medium: slow without optimization"]
+fn one_trace_of_an_export_has_its_finding_medium_test() {
     let sandbox = Sandbox::new();
     sandbox.write("services", &services(1), Format::OtlpProtobuf);
     let whole = export(&sandbox, "services");

@@ -3,11 +3,12 @@
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::Value;
 
-use super::command::Sandbox;
 use super::matrix::{Kind, causes};
+use crate::sandbox::Sandbox;
 
 #[test]
-fn integers_as_text_give_the_same_report_and_charts() {
+#[ignore = "medium: slow without optimization"]
+fn integers_as_text_give_the_same_report_and_charts_medium_test() {
     let (typed, untyped) = (Sandbox::new(), Sandbox::new());
     let name = Kind::Reads.create(&typed);
 

@@ -5,13 +5,14 @@ use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Span, SpanId, TraceId, TraceSet};
 use serde_json::json;
 
-use super::command::Sandbox;
 use super::matrix::{Kind, causes, items, services};
+use crate::sandbox::Sandbox;
 
 const EXPORTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cli/exports");
 
 #[test]
-fn an_empty_unrelated_or_quiet_log_gets_a_note() {
+#[ignore = "medium: slow without optimization"]
+fn an_empty_unrelated_or_quiet_log_gets_a_note_medium_test() {
     let sandbox = Sandbox::new();
     let input = Kind::Reads.create(&sandbox);
 
@@ -70,7 +71,8 @@ fn an_export_counts_once_beside_a_source_that_exceeds_the_window_long_test() {
 }
 
 #[test]
-fn a_cut_or_merged_export_is_judged_by_what_it_holds() {
+#[ignore = "medium: slow without optimization"]
+fn a_cut_or_merged_export_is_judged_by_what_it_holds_medium_test() {
     let sandbox = Sandbox::new();
     let [first, second] = [(1, "a.otlp.jsonl"), (2, "b.otlp.jsonl")].map(|(seed, export)| {
         sandbox.write("source", &services(seed), Format::OtlpProtobuf);
@@ -141,7 +143,8 @@ Trace[1]: [900ms] [900ms] END
 }
 
 #[test]
-fn a_file_name_does_not_move_the_accent() {
+#[ignore = "medium: slow without optimization"]
+fn a_file_name_does_not_move_the_accent_medium_test() {
     let marked = |new_leader: &str| {
         let sandbox = Sandbox::new();
         let line = |time: &str, text: &str| format!("2026-05-04T09:{time}Z [INFO]  raft: {text}\n");
@@ -168,7 +171,8 @@ fn a_file_name_does_not_move_the_accent() {
 }
 
 #[test]
-fn the_reads_of_one_trace_are_summarized_and_only_the_slow_one_has_a_cause() {
+#[ignore = "medium: slow without optimization"]
+fn the_reads_of_one_trace_are_summarized_and_only_the_slow_one_has_a_cause_medium_test() {
     let root = Span {
         trace_id: TraceId(1),
         span_id: SpanId(1),

@@ -11,7 +11,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use serde_json::{Value, json};
 
-use super::command::Sandbox;
+use crate::sandbox::Sandbox;
 
 const SEED: u64 = 7;
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tracer/contrib/logs/tests");
@@ -317,7 +317,8 @@ fn logs_long_test() {
 }
 
 #[test]
-fn event_only_logs() {
+#[ignore = "medium: slow without optimization"]
+fn event_only_logs_medium_test() {
     cross(&[Kind::Events]);
 }
 

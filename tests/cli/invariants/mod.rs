@@ -3,7 +3,6 @@
 mod absent_fields;
 mod agreement;
 mod cause_table;
-pub(crate) mod command;
 mod exports;
 mod integers_as_text;
 mod joined;

@@ -4,8 +4,8 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::json;
 
-use super::command::Sandbox;
 use super::matrix::items;
+use crate::sandbox::Sandbox;
 
 /// The mean time between two requests, in milliseconds.
 const GAP_MS: f64 = 60.0;
@@ -65,7 +65,8 @@ fn independent_calls_get_no_pool_long_test() {
 }
 
 #[test]
-fn calls_behind_two_slots_get_a_pool() {
+#[ignore = "medium: slow without optimization"]
+fn calls_behind_two_slots_get_a_pool_medium_test() {
     for load in [Load::Random, Load::Bursty] {
         assert!(finds_pool(load, 1, 2), "{load:?} load");
     }

@@ -13,7 +13,7 @@ use raftlens_tracer::internal::show::jaeger_export::jaeger_export;
 use raftlens_tracer::model::{Attribute, TraceId, TraceSet, Value as Attr};
 use serde_json::{Value, json};
 
-use super::command::Sandbox;
+use crate::sandbox::Sandbox;
 
 const FAULTS: [&str; 4] =
     ["quorum_network,apply_lag_replica", "lease_expired", "leader_change", "disk_sync"];

@@ -6,7 +6,7 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 use raftlens_test_support::workload::{Fault, Workload};
 use raftlens_tracer::format::Format;
 
-use super::command::Sandbox;
+use crate::sandbox::Sandbox;
 
 const DOT: &str = "digraph {\n  // Agreed in review\n  serve -> load;\n}\n";
 const MERMAID: &str = "flowchart TD\n  %% Agreed in review\n  serve --> load\n";
@@ -87,7 +87,8 @@ fn inputs(command: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn no_subcommand_overwrites_an_input() {
+#[ignore = "medium: slow without optimization"]
+fn no_subcommand_overwrites_an_input_medium_test() {
     let sandbox = sandbox();
     for (command, extension) in COMMANDS {
         let (symbolic, hard) = (format!("symbolic.{extension}"), format!("hard.{extension}"));
@@ -128,7 +129,8 @@ fn no_subcommand_overwrites_an_input() {
 }
 
 #[test]
-fn the_table_has_every_subcommand_with_an_output_and_an_input() {
+#[ignore = "medium: slow without optimization"]
+fn the_table_has_every_subcommand_with_an_output_and_an_input_medium_test() {
     let sandbox = Sandbox::new();
     let help = sandbox.stdout(&["--help"]);
     let listed = help.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
@@ -158,7 +160,8 @@ fn a_file_on_standard_input_is_an_input() {
 }
 
 #[test]
-fn an_edit_keeps_the_text_the_link_the_mode_and_the_line_ends() {
+#[ignore = "medium: slow without optimization"]
+fn an_edit_keeps_the_text_the_link_the_mode_and_the_line_ends_medium_test() {
     let sandbox = sandbox();
     let fixable = "digraph {\n  // Agreed in review\n  serve -> audit;\n  load;\n}\n";
     for (name, text, command) in [

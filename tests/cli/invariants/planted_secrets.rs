@@ -7,7 +7,7 @@ use raftlens_tracer::internal::show::jaeger_export::jaeger_export;
 use raftlens_tracer::model::{Status, TraceSet};
 use raftlens_viz::FlowGraph;
 
-use super::command::Sandbox;
+use crate::sandbox::Sandbox;
 
 /// Every secret has this in it. It is split, so that no scanner takes this file for a leak.
 const MARK: &str = concat!("Zq7Lw2Xv", "9Kd4Hs8B");
@@ -84,7 +84,8 @@ fn exported(sandbox: &Sandbox, options: &[&str], output: &str) -> String {
 }
 
 #[test]
-fn no_export_for_sharing_has_a_secret_and_a_copy_has_all() {
+#[ignore = "medium: slow without optimization"]
+fn no_export_for_sharing_has_a_secret_and_a_copy_has_all_medium_test() {
     let sandbox = Sandbox::new();
     for traces in [services(), reads(&sandbox)] {
         sandbox.write("input", &traces, Format::OtlpJsonLines);
@@ -128,7 +129,8 @@ fn an_export_of_a_streamed_input_has_no_secret_long_test() {
 }
 
 #[test]
-fn an_export_keeps_the_report_of_its_source() {
+#[ignore = "medium: slow without optimization"]
+fn an_export_keeps_the_report_of_its_source_medium_test() {
     let sandbox = Sandbox::new();
     sandbox.write("input", &services(), Format::OtlpJsonLines);
     sandbox.stdout(&["convert", "input", "--slow", "-o", "slow.jaeger.json"]);
@@ -140,7 +142,8 @@ fn an_export_keeps_the_report_of_its_source() {
 }
 
 #[test]
-fn no_report_picture_or_page_has_a_secret() {
+#[ignore = "medium: slow without optimization"]
+fn no_report_picture_or_page_has_a_secret_medium_test() {
     let sandbox = Sandbox::new();
     sandbox.write("input", &services(), Format::OtlpJsonLines);
 

@@ -4,7 +4,7 @@ use raftlens_test_support::workload::{Fault, TENANT, Workload, text};
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Status, TraceSet};
 
-use super::command::Sandbox;
+use crate::sandbox::Sandbox;
 
 const SECRET: &str = "Zq7Lw2Xv9Kd4Hs8B";
 
@@ -62,7 +62,8 @@ fn page_text(sandbox: &Sandbox, arguments: &[&str]) -> String {
 }
 
 #[test]
-fn secrets_are_redacted_unless_the_user_opts_out() {
+#[ignore = "medium: slow without optimization"]
+fn secrets_are_redacted_unless_the_user_opts_out_medium_test() {
     let sandbox = sandbox_with(&traces_with_secrets());
     for (command, report) in reports(&sandbox, &[]) {
         assert!(!report.contains(SECRET) && report.contains("REDACTED"), "{command}: {report}");
@@ -77,7 +78,8 @@ fn secrets_are_redacted_unless_the_user_opts_out() {
 }
 
 #[test]
-fn a_slow_client_is_still_found_by_the_fingerprint_of_its_token() {
+#[ignore = "medium: slow without optimization"]
+fn a_slow_client_is_still_found_by_the_fingerprint_of_its_token_medium_test() {
     let sandbox = sandbox_with(&traces_with_secrets());
     let [plain, redacted] = ["plain", "input"].map(|input| sandbox.json(&["slow", input]));
     let is_token = |reason: &&serde_json::Value| {
@@ -88,7 +90,8 @@ fn a_slow_client_is_still_found_by_the_fingerprint_of_its_token() {
 }
 
 #[test]
-fn sql_literals_are_masked_on_request() {
+#[ignore = "medium: slow without optimization"]
+fn sql_literals_are_masked_on_request_medium_test() {
     let sandbox = sandbox_with(&traces_with_secrets());
     assert!(page_text(&sandbox, &["input"]).contains("'Quince'"));
     let masked = page_text(&sandbox, &["input", "--mask-sql"]);
@@ -96,7 +99,8 @@ fn sql_literals_are_masked_on_request() {
 }
 
 #[test]
-fn error_messages_do_not_repeat_credentials() {
+#[ignore = "medium: slow without optimization"]
+fn error_messages_do_not_repeat_credentials_medium_test() {
     let sandbox = Sandbox::new();
     sandbox.write_text("broken", &format!("{{\"resourceSpans\": \"https://a/?token={SECRET}\"}}"));
     let url = format!("http://app:{SECRET}@127.0.0.1:1");

@@ -24,7 +24,8 @@ fn latin1(text: &str) -> Vec<u8> {
 }
 
 #[test]
-fn a_chart_is_checked_and_gets_its_figures_in_any_container() {
+#[ignore = "medium: slow without optimization"]
+fn a_chart_is_checked_and_gets_its_figures_in_any_container_medium_test() {
     let backticks = ("```mermaid", "```");
     let containers = [
         ("=== \"Loans\"\n\n", "    ", backticks),
@@ -113,7 +114,8 @@ fn a_file_that_cannot_be_read_is_named_and_stops_no_other() {
 }
 
 #[test]
-fn an_edit_keeps_the_encoding_and_the_line_ends() {
+#[ignore = "medium: slow without optimization"]
+fn an_edit_keeps_the_encoding_and_the_line_ends_medium_test() {
     let formats: [fn(&str) -> Vec<u8>; 6] = [
         |text| text.replace('\n', "\r\n").into_bytes(),
         |text| text.replace('\n', "\r").into_bytes(),

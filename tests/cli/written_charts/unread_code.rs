@@ -17,7 +17,8 @@ fn in_mermaid(file: (&str, &str), code: &str) -> usize {
 }
 
 #[test]
-fn an_unexpanded_macro_or_an_unreadable_module_may_define_any_name() {
+#[ignore = "medium: slow without optimization"]
+fn an_unexpanded_macro_or_an_unreadable_module_may_define_any_name_medium_test() {
     let other = ("notes.txt", "");
     for code in [
         "include!(concat!(env!(\"OUT_DIR\"), \"/toppings.rs\"));",

@@ -3,8 +3,8 @@
 //! `convert.txt` has one line per fixture: its file name, its digest, and the digests of
 //! [`OUTPUTS`]. A fixture is found by its name and content, so it can move to another directory.
 //!
-//! `UPDATE_GOLDENFILES=1` rewrites the file from all fixtures that convert. With `RAFTLENS=PATH` the
-//! test runs that build of the command instead, such as a released one.
+//! The file is a snapshot. To add a fixture, add a line with its name and accept the result. With
+//! `RAFTLENS=PATH` the test runs that build of the command instead, such as a released one.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,6 +12,7 @@ use std::process::Command;
 use std::{env, fs};
 
 use raftlens_test_support::Sweep;
+use raftlens_test_support::snapshot::assert_snapshot;
 
 const GOLDEN: &str = "tests/repository/convert_golden/convert.txt";
 
@@ -99,43 +100,33 @@ fn without_timestamps_and_ids(json: &[u8]) -> Vec<u8> {
     json.split(|byte| *byte == b'"').filter(|text| !is_number(text)).flatten().copied().collect()
 }
 
-fn update() {
-    let mut golden = String::new();
-    for ((name, input), path) in fixtures() {
-        let outputs = convert(&path, &name);
-        if outputs[0] != "-" {
-            golden += &format!("{name} {input} {}\n", outputs.join(" "));
-        }
-    }
-    fs::write(GOLDEN, golden).unwrap();
+/// Returns the current line of the fixture that a line names, by its digest too if the line has one.
+fn current_line(line: &str, fixtures: &BTreeMap<(String, String), PathBuf>) -> String {
+    let mut columns = line.split(' ');
+    let (name, pinned) = (columns.next().unwrap(), columns.next());
+
+    let mut candidates = fixtures.iter().filter(|((file, _), _)| file == name);
+    let found = candidates.find(|((_, input), _)| pinned.is_none_or(|pinned| pinned == input));
+    let Some(((_, input), path)) = found else {
+        panic!("the fixture {name} was changed, renamed or deleted")
+    };
+    format!("{name} {input} {}", convert(path, name).join(" "))
 }
 
 fn check_fixtures(sweep: Sweep) {
     let (fixtures, golden) = (fixtures(), fs::read_to_string(GOLDEN).unwrap());
-    assert!(golden.lines().count() > 100, "{GOLDEN} has lost its fixtures");
-    let mut errors = Vec::new();
-    for line in sweep.of(golden.lines()) {
-        let columns: Vec<&str> = line.split(' ').collect();
-        let [name, input, expected @ ..] = columns.as_slice() else { panic!("{GOLDEN}: {line}") };
-        let Some(path) = fixtures.get(&(name.to_string(), input.to_string())) else {
-            errors.push(format!("the fixture {name} was changed, renamed or deleted"));
-            continue;
-        };
-        for ((found, expected), arguments) in convert(path, name).iter().zip(expected).zip(OUTPUTS)
-        {
-            if found != expected {
-                errors.push(format!("raftlens convert {} {arguments}", path.display()));
-            }
-        }
+    let mut lines = Vec::from_iter(golden.lines().map(str::to_owned));
+    assert!(lines.len() > 100, "{GOLDEN} has lost its fixtures");
+
+    for line in sweep.of(&mut lines) {
+        *line = current_line(line, &fixtures);
     }
-    assert!(errors.is_empty(), "differences from {GOLDEN}:\n{}", errors.join("\n"));
+    assert_snapshot(GOLDEN, &(lines.join("\n") + "\n"));
 }
 
 #[test]
-fn fixtures_convert_as_released() {
-    if env::var_os("UPDATE_GOLDENFILES").is_some() {
-        return update();
-    }
+#[ignore = "medium: slow without optimization"]
+fn fixtures_convert_as_released_medium_test() {
     check_fixtures(Sweep::First(10));
 }
 

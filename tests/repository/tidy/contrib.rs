@@ -24,7 +24,8 @@ fn packages(arguments: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn the_demo_builds_no_contrib_crate() {
+#[ignore = "medium: slow without optimization"]
+fn the_demo_builds_no_contrib_crate_medium_test() {
     assert!(
         include_str!("../../../.cargo/config.toml").contains("run --no-default-features -- demo")
     );
@@ -37,7 +38,8 @@ fn the_demo_builds_no_contrib_crate() {
 }
 
 #[test]
-fn only_the_facade_and_the_command_name_a_contrib_crate() {
+#[ignore = "medium: slow without optimization"]
+fn only_the_facade_and_the_command_name_a_contrib_crate_medium_test() {
     for name in CONTRIB {
         for user in packages(&["--invert", name, "--depth=1"]) {
             let is_allowed =

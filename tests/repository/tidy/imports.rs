@@ -111,7 +111,8 @@ fn cycles(files: &[(&str, &str)], root: &str) -> Vec<String> {
 }
 
 #[test]
-fn directories_have_no_import_cycle() {
+#[ignore = "medium: slow without optimization"]
+fn directories_have_no_import_cycle_medium_test() {
     let all = rust_files();
     let libraries = all.iter().filter_map(|(name, _)| name.strip_suffix("lib.rs"));
     for source in libraries.filter(|source| !source.contains("tests")).chain(["src/"]) {

@@ -6,10 +6,10 @@
 mod contrib;
 mod imports;
 mod log_steps;
-mod long_tests;
 mod one_build;
 mod read_stages;
 mod stages;
+mod test_sizes;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -127,7 +127,8 @@ fn citation_faults(name: &str, text: &str, is_there: impl Fn(&Path) -> bool) -> 
 }
 
 #[test]
-fn every_cited_document_exists() {
+#[ignore = "medium: slow without optimization"]
+fn every_cited_document_exists_medium_test() {
     let is_there = |path: &Path| root().join(path).is_file();
     let files = rust_files().into_iter().chain(documents());
     let faults: Vec<String> =
@@ -329,7 +330,8 @@ fn the_flight_recorder_alone_compiles_few_crates_and_no_procedural_macro() {
 }
 
 #[test]
-fn a_chart_compiles_no_reader_and_no_analysis() {
+#[ignore = "medium: slow without optimization"]
+fn a_chart_compiles_no_reader_and_no_analysis_medium_test() {
     let crates = compiled_crates("raftlens-graph", "");
     assert!(crates.iter().any(|name| name.starts_with("graphviz-rust ")), "{crates:#?}");
     for heavy in ["raftlens-formats ", "raftlens-analysis ", "serde_derive ", "aho-corasick "] {
@@ -338,7 +340,8 @@ fn a_chart_compiles_no_reader_and_no_analysis() {
 }
 
 #[test]
-fn the_one_line_chart_compiles_only_the_recorder_and_the_graph() {
+#[ignore = "medium: slow without optimization"]
+fn the_one_line_chart_compiles_only_the_recorder_and_the_graph_medium_test() {
     let mut crates = compiled_crates("raftlens-chart", "tokio");
     for (package, features) in [("raftlens-record", "tokio"), ("raftlens-graph", "")] {
         crates = &crates - &compiled_crates(package, features);
@@ -439,7 +442,8 @@ fn paths(line: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn heavy_libraries_are_named_in_one_place_each() {
+#[ignore = "medium: slow without optimization"]
+fn heavy_libraries_are_named_in_one_place_each_medium_test() {
     let faults: Vec<String> =
         rust_files().iter().flat_map(|(name, text)| place_faults(name, text)).collect();
     assert_none(&faults);

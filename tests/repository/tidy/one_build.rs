@@ -43,7 +43,8 @@ fn the_documented_test_commands_share_the_builds_of_cargo_test_long_test() {
 }
 
 #[test]
-fn cargo_test_reuses_the_analysis_of_the_demo() {
+#[ignore = "medium: slow without optimization"]
+fn cargo_test_reuses_the_analysis_of_the_demo_medium_test() {
     let package = |build: &String| build.split(' ').take(2).collect::<Vec<_>>().join(" ");
     let alone = builds(&["--no-default-features", "--edges=normal", "--package=raftlens-analysis"]);
     let reused: BTreeSet<String> = alone.iter().map(package).collect();

@@ -116,7 +116,8 @@ fn may_import(name: &str, path: &str) -> bool {
 }
 
 #[test]
-fn stages_import_in_one_direction_and_outputs_only_render() {
+#[ignore = "medium: slow without optimization"]
+fn stages_import_in_one_direction_and_outputs_only_render_medium_test() {
     let found: Vec<String> =
         rust_files().iter().flat_map(|(name, text)| faults(name, text)).collect();
     assert_none(&found);

@@ -5,12 +5,13 @@
 pub mod edge_case_traces;
 pub mod etcd_metrics;
 pub mod http;
-pub mod pauses;
 pub mod ports;
 pub mod prometheus;
 pub mod realistic_spans;
 pub mod rounds;
 pub mod runner;
+pub mod snapshot;
+pub mod svg;
 pub mod synthetic_reads;
 pub mod synthetic_services;
 pub mod tikv_metrics;

@@ -46,7 +46,12 @@ impl Program {
         }
 
         let child = Command::new(env::current_exe().unwrap())
-            .args(["--exact", thread::current().name().unwrap(), "--nocapture"])
+            .args([
+                "--exact",
+                thread::current().name().unwrap(),
+                "--include-ignored",
+                "--nocapture",
+            ])
             .env(DATA, data.path())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -158,7 +163,8 @@ fn survives(signal: i32) {
 }
 
 #[test]
-fn it_survives_sigint() {
+#[ignore = "medium: waits for a real cluster"]
+fn it_survives_sigint_medium_test() {
     // A background job ignores SIGINT, and so would its child. After a handler, a child has the default action.
     if env::var_os(DATA).is_none() {
         let always = Arc::new(AtomicBool::new(true));
@@ -173,7 +179,8 @@ fn it_survives_sigterm() {
 }
 
 #[test]
-fn it_survives_a_panic() {
+#[ignore = "medium: waits for a real cluster"]
+fn it_survives_a_panic_medium_test() {
     let data = tempfile::tempdir().unwrap();
     let mut program = after_a_fault(&data);
     program.send("panic");
@@ -184,7 +191,8 @@ fn it_survives_a_panic() {
 }
 
 #[test]
-fn it_survives_sigkill_and_the_restart_after_it() {
+#[ignore = "medium: waits for a real cluster"]
+fn it_survives_sigkill_and_the_restart_after_it_medium_test() {
     let data = tempfile::tempdir().unwrap();
     after_a_fault(&data).kill(SIGKILL);
     assert_names_the_fault(&data.path().join("recording"));
@@ -200,7 +208,8 @@ fn it_survives_sigkill_and_the_restart_after_it() {
 }
 
 #[test]
-fn a_flood_keeps_the_size_limit_and_is_counted() {
+#[ignore = "medium: waits for a real cluster"]
+fn a_flood_keeps_the_size_limit_and_is_counted_medium_test() {
     let data = tempfile::tempdir().unwrap();
     let mut program = Program::start(&data);
     program.run("flood");
@@ -224,7 +233,8 @@ fn a_flood_keeps_the_size_limit_and_is_counted() {
 }
 
 #[test]
-fn an_idle_cluster_writes_nothing() {
+#[ignore = "medium: waits for a real cluster"]
+fn an_idle_cluster_writes_nothing_medium_test() {
     let data = tempfile::tempdir().unwrap();
     let (mut program, directory) = (Program::start(&data), data.path().join("recording"));
 
@@ -243,7 +253,8 @@ fn an_idle_cluster_writes_nothing() {
 }
 
 #[test]
-fn a_write_error_fails_nothing_and_is_reported_once() {
+#[ignore = "medium: waits for a real cluster"]
+fn a_write_error_fails_nothing_and_is_reported_once_medium_test() {
     let data = tempfile::tempdir().unwrap();
 
     // Unlike a read-only directory, this stops root too.

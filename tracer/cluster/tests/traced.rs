@@ -10,11 +10,9 @@ use raftlens_analysis::internal::analysis::inputs::defects;
 use raftlens_analysis::{Analysis, Cause, Finding, Options, Place, Population};
 use raftlens_cluster::{ClusterConfig, ReadFrom, StoreId, TraceSet, TracedCluster};
 use raftlens_record::recorder::FlightRecorder;
-use raftlens_test_support::pauses::repeat_if_paused;
 #[cfg(feature = "otlp")]
 use raftlens_test_support::ports::reserved_address;
 use tempfile::TempDir;
-use tokio::runtime::Runtime;
 use tokio::sync::{Mutex, MutexGuard};
 use tracing::Instrument as _;
 use tracing::level_filters::LevelFilter;
@@ -23,7 +21,8 @@ use tracing::subscriber::set_default;
 use tracing_subscriber::layer::{Context, SubscriberExt as _};
 use tracing_subscriber::{Layer, Registry};
 
-const DELAY: Duration = Duration::from_millis(60);
+/// Four times the pause of a virtual machine at its CPU quota, and well below the election timeout.
+const DELAY: Duration = Duration::from_millis(400);
 
 /// The tests measure real time, so they take turns.
 static TURN: Mutex<()> = Mutex::const_new(());
@@ -33,11 +32,6 @@ async fn start() -> (TracedCluster, TempDir, MutexGuard<'static, ()>) {
     let data = tempfile::tempdir().unwrap();
     let cluster = raftlens_cluster::start(ClusterConfig::new(data.path(), Vec::new())).await;
     (cluster.unwrap(), data, turn)
-}
-
-/// Runs a test whose verdict depends on real latencies.
-fn in_real_time(test: impl AsyncFn()) {
-    repeat_if_paused(|| Runtime::new().unwrap().block_on(test()));
 }
 
 async fn start_in(data: &TempDir, name: &str) -> TracedCluster {
@@ -228,49 +222,42 @@ async fn a_recording_that_is_not_delivered_is_returned_and_saved() {
     assert_whole_reads(saved.unwrap().traces().unwrap(), 3);
 }
 
-#[test]
-fn delayed_links_are_found_as_network_delay() {
-    in_real_time(async || {
-        let (cluster, _data, _turn) = start().await;
-        read(&cluster, 30).await;
+#[tokio::test(flavor = "multi_thread")]
+async fn delayed_links_are_found_as_network_delay() {
+    let (cluster, _data, _turn) = start().await;
+    read(&cluster, 30).await;
 
-        for delay in [DELAY, Duration::ZERO] {
-            cluster.delay_link(StoreId(1), StoreId(2), delay);
-            cluster.delay_link(StoreId(1), StoreId(3), delay);
-            read(&cluster, 5).await;
-        }
+    for delay in [DELAY, Duration::ZERO] {
+        cluster.delay_link(StoreId(1), StoreId(2), delay);
+        cluster.delay_link(StoreId(1), StoreId(3), delay);
+        read(&cluster, 5).await;
+    }
 
-        let causes = causes(cluster.stop().await.unwrap());
-        assert!(
-            causes.iter().filter(|cause| **cause == Cause::QuorumNetwork).count() >= 4,
-            "{causes:?}"
-        );
-    });
+    let causes = causes(cluster.stop().await.unwrap());
+    assert!(
+        causes.iter().filter(|cause| **cause == Cause::QuorumNetwork).count() >= 4,
+        "{causes:?}"
+    );
 }
 
-#[test]
-fn a_slow_disk_is_found_and_outlasts_a_restart() {
-    in_real_time(async || {
-        let (mut cluster, _data, _turn) = start().await;
-        for _ in 0..30 {
-            cluster.client().write(b"key", Some(b"fast".to_vec())).await.unwrap();
-        }
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slow_disk_is_found_and_outlasts_a_restart() {
+    let (mut cluster, _data, _turn) = start().await;
+    for _ in 0..30 {
+        cluster.client().write(b"key", Some(b"fast".to_vec())).await.unwrap();
+    }
 
-        // With store 3 down, each write needs the disk of store 2.
-        cluster.slow_disk(StoreId(2), DELAY);
-        cluster.stop_store(StoreId(2)).await;
-        cluster.start_store(StoreId(2)).unwrap();
-        cluster.stop_store(StoreId(3)).await;
-        for _ in 0..5 {
-            cluster.client().write(b"key", Some(b"slow".to_vec())).await.unwrap();
-        }
+    // With store 3 down, each write needs the disk of store 2.
+    cluster.slow_disk(StoreId(2), DELAY);
+    cluster.stop_store(StoreId(2)).await;
+    cluster.start_store(StoreId(2)).unwrap();
+    cluster.stop_store(StoreId(3)).await;
+    for _ in 0..5 {
+        cluster.client().write(b"key", Some(b"slow".to_vec())).await.unwrap();
+    }
 
-        let causes = causes(cluster.stop().await.unwrap());
-        assert!(
-            causes.iter().filter(|cause| **cause == Cause::DiskSync).count() >= 3,
-            "{causes:?}"
-        );
-    });
+    let causes = causes(cluster.stop().await.unwrap());
+    assert!(causes.iter().filter(|cause| **cause == Cause::DiskSync).count() >= 3, "{causes:?}");
 }
 
 /// Returns the finding with this label, which must blame `store`. A busy machine may add others.
@@ -291,78 +278,70 @@ fn finding(traces: TraceSet, label: &str, store: i64) -> Finding {
     found.unwrap().clone()
 }
 
-#[test]
-fn a_hung_disk_of_the_leader_is_named_and_not_its_election() {
-    in_real_time(async || {
-        let (cluster, _data, _turn) = start().await;
-        read(&cluster, 30).await;
+#[tokio::test(flavor = "multi_thread")]
+async fn a_hung_disk_of_the_leader_is_named_and_not_its_election() {
+    let (cluster, _data, _turn) = start().await;
+    read(&cluster, 30).await;
 
-        // The fsync outlasts the longest election timeout, which is 2 s.
-        cluster.slow_disk(StoreId(1), Duration::from_secs(3));
-        let client = cluster.client();
-        let write = tokio::spawn(async move { client.write(b"key", Some(b"new".to_vec())).await });
-        tokio::time::sleep(Duration::from_millis(500)).await;
-        cluster.slow_disk(StoreId(1), Duration::ZERO);
+    // The fsync outlasts the longest election timeout, which is 2 s.
+    cluster.slow_disk(StoreId(1), Duration::from_secs(3));
+    let client = cluster.client();
+    let write = tokio::spawn(async move { client.write(b"key", Some(b"new".to_vec())).await });
+    tokio::time::sleep(Duration::from_millis(500)).await;
+    cluster.slow_disk(StoreId(1), Duration::ZERO);
 
-        read(&cluster, 30).await;
-        drop(write.await.unwrap());
+    read(&cluster, 30).await;
+    drop(write.await.unwrap());
 
-        let finding = finding(cluster.stop().await.unwrap(), "disk_sync", 1);
-        assert!(finding.store().chain.len() > 1, "{finding:?}");
-    });
+    let finding = finding(cluster.stop().await.unwrap(), "disk_sync", 1);
+    assert!(finding.store().chain.len() > 1, "{finding:?}");
 }
 
-#[test]
-fn an_isolated_follower_is_named_without_an_election() {
-    in_real_time(async || {
-        let (cluster, _data, _turn) = start().await;
-        let (client, follower) = (cluster.client(), ReadFrom::Replica(StoreId(3)));
-        for _ in 0..30 {
-            client.read(b"key", follower).await.unwrap();
-        }
-
-        // The first read waits until the follower gives up on its leader.
-        cluster.network().isolate(StoreId(3));
-        for _ in 0..5 {
-            client.read_once(b"key", follower).await.unwrap_err();
-        }
-        cluster.network().heal();
+#[tokio::test(flavor = "multi_thread")]
+async fn an_isolated_follower_is_named_without_an_election() {
+    let (cluster, _data, _turn) = start().await;
+    let (client, follower) = (cluster.client(), ReadFrom::Replica(StoreId(3)));
+    for _ in 0..30 {
         client.read(b"key", follower).await.unwrap();
+    }
 
-        let finding = finding(cluster.stop().await.unwrap(), "partition", 3);
-        assert!(!finding.store().chain.contains(&"leader_change".to_owned()), "{finding:?}");
-    });
+    // The first read waits until the follower gives up on its leader.
+    cluster.network().isolate(StoreId(3));
+    for _ in 0..5 {
+        client.read_once(b"key", follower).await.unwrap_err();
+    }
+    cluster.network().heal();
+    client.read(b"key", follower).await.unwrap();
+
+    let finding = finding(cluster.stop().await.unwrap(), "partition", 3);
+    assert!(!finding.store().chain.contains(&"leader_change".to_owned()), "{finding:?}");
 }
 
-#[test]
-fn a_read_that_waits_for_the_successor_of_a_stopped_leader_is_one_request() {
-    in_real_time(async || {
-        let (mut cluster, _data, _turn) = start().await;
-        read(&cluster, 30).await;
-        cluster.stop_store(StoreId(1)).await;
-        read(&cluster, 30).await;
-        let traces = cluster.stop().await.unwrap();
+#[tokio::test(flavor = "multi_thread")]
+async fn a_read_that_waits_for_the_successor_of_a_stopped_leader_is_one_request() {
+    let (mut cluster, _data, _turn) = start().await;
+    read(&cluster, 30).await;
+    cluster.stop_store(StoreId(1)).await;
+    read(&cluster, 30).await;
+    let traces = cluster.stop().await.unwrap();
 
-        let analysis = Analysis::from_traces(traces.clone(), &Options::default());
-        let reads = analysis.report().budget(Population::Reads).unwrap();
-        assert_eq!((reads.requests, reads.failed), (60, 0));
+    let analysis = Analysis::from_traces(traces.clone(), &Options::default());
+    let reads = analysis.report().budget(Population::Reads).unwrap();
+    assert_eq!((reads.requests, reads.failed), (60, 0));
 
-        let finding = finding(traces, "member_down", 1);
-        assert_eq!(finding.store().chain, ["member_down", "leader_change"]);
-    });
+    let finding = finding(traces, "member_down", 1);
+    assert_eq!(finding.store().chain, ["member_down", "leader_change"]);
 }
 
-#[test]
-fn a_read_whose_caller_stops_waiting_keeps_its_wait() {
-    in_real_time(async || {
-        let (cluster, _data, _turn) = start().await;
-        let (client, follower) = (cluster.client(), ReadFrom::Replica(StoreId(2)));
-        client.read(b"key", follower).await.unwrap();
+#[tokio::test(flavor = "multi_thread")]
+async fn a_read_whose_caller_stops_waiting_keeps_its_wait() {
+    let (cluster, _data, _turn) = start().await;
+    let (client, follower) = (cluster.client(), ReadFrom::Replica(StoreId(2)));
+    client.read(b"key", follower).await.unwrap();
 
-        cluster.store(StoreId(2)).unwrap().apply_gate().close();
-        client.write(b"key", Some(b"new".to_vec())).await.unwrap();
-        tokio::time::timeout(DELAY * 10, client.read(b"key", follower)).await.unwrap_err();
+    cluster.store(StoreId(2)).unwrap().apply_gate().close();
+    client.write(b"key", Some(b"new".to_vec())).await.unwrap();
+    tokio::time::timeout(DELAY * 2, client.read(b"key", follower)).await.unwrap_err();
 
-        finding(cluster.stop().await.unwrap(), "apply_lag_replica", 2);
-    });
+    finding(cluster.stop().await.unwrap(), "apply_lag_replica", 2);
 }

@@ -394,7 +394,8 @@ fn dot_has_the_shapes_the_shading_and_the_bold_path_of_the_svg() {
 }
 
 #[test]
-fn the_finding_stays_and_no_node_is_detached_at_any_limit() {
+#[ignore = "medium: slow without optimization"]
+fn the_finding_stays_and_no_node_is_detached_at_any_limit_medium_test() {
     let traces = shop(60, true);
     for max_nodes in [None, Some(3), Some(4), Some(9), Some(30)] {
         let graph = flow(&traces, max_nodes);

@@ -240,7 +240,8 @@ fn a_chart_opens_one_service_or_all() {
 }
 
 #[test]
-fn a_file_stays_within_its_size_limit_and_keeps_slow_requests() {
+#[ignore = "medium: slow without optimization"]
+fn a_file_stays_within_its_size_limit_and_keeps_slow_requests_medium_test() {
     let mut page = Page::new("</title><script>alert(1)</script>");
     page.add(shop(5_000));
     let max_bytes = SHELL.len() + 120_000;
@@ -333,7 +334,8 @@ fn late_spans_change_the_row_of_their_request() {
 }
 
 #[test]
-fn every_retained_live_request_can_be_opened() {
+#[ignore = "medium: slow without optimization"]
+fn every_retained_live_request_can_be_opened_medium_test() {
     let mut page = Page::live("live");
     page.settled.archive(page.analyze(shop(200)));
     let rows = parse(&page.overview())["rows"].take();

@@ -42,7 +42,8 @@ fn nonsense(rng: &mut SmallRng, template: &RaftMessage) -> RaftMessage {
 }
 
 #[test]
-fn no_message_makes_a_replica_panic() {
+#[ignore = "medium: slow without optimization"]
+fn no_message_makes_a_replica_panic_medium_test() {
     let mut refused = BTreeMap::new();
     for seed in 0..300 {
         let mut rng = SmallRng::seed_from_u64(seed);

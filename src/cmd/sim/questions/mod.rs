@@ -186,20 +186,15 @@ fn renewals(title: &str, world: &World) -> FlowGraph {
 #[cfg(test)]
 mod tests {
     use raftlens_core::sim::script::play;
+    use raftlens_test_support::snapshot::assert_snapshot;
 
     use super::*;
 
-    /// `UPDATE_GOLDENFILES=1` rewrites the expected output.
     #[test]
     fn every_script_plays_as_it_is_written() {
         for question in QUESTIONS {
             let played = play(question.script, &[]).unwrap();
-            if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-                std::fs::write(format!("src/cmd/sim/questions/{}", question.name), played.text)
-                    .unwrap();
-            } else {
-                assert_eq!(played.text, question.script, "{}", question.name);
-            }
+            assert_snapshot(format!("src/cmd/sim/questions/{}", question.name), &played.text);
         }
     }
 }

@@ -178,14 +178,17 @@ fn after_a_clock_step_each_trace_is_corrected_separately() {
 }
 
 #[test]
-fn extreme_timestamps_and_cycles_do_not_panic() {
+fn extreme_timestamps_and_cycles_correct_no_clock() {
     let mut first = span(SpanKind::Client, 0, (1, 2), [0, 0]);
     first.end_ns = u64::MAX;
     let mut second = message(span(SpanKind::Server, 1, (2, 1), [0, 0]), 1);
     (second.start_ns, second.end_ns) = (u64::MAX, 0);
-    corrected(processes(SHOP), vec![first, second]);
-    corrected(Vec::new(), vec![span(SpanKind::Server, 7, (1, 1), [1, 0])]);
-    corrected(Vec::new(), Vec::new());
+    let (_, times) = corrected(processes(SHOP), vec![first, second]);
+    assert_eq!(times, [[0, u64::MAX / MS], [u64::MAX / MS, 0]]);
+
+    let (_, times) = corrected(Vec::new(), vec![span(SpanKind::Server, 7, (1, 1), [1, 0])]);
+    assert_eq!(times, [[1, 0]]);
+    assert!(corrected(Vec::new(), Vec::new()).0.pairs().is_empty());
 }
 
 #[test]

@@ -66,7 +66,8 @@ fn findings_do_not_depend_on_the_window_size_long_test() {
 }
 
 #[test]
-fn a_span_may_come_before_or_after_those_that_it_belongs_to() {
+#[ignore = "medium: slow without optimization"]
+fn a_span_may_come_before_or_after_those_that_it_belongs_to_medium_test() {
     let mut set = Reads::new(3).batch(2_000);
     let whole = explained(Options::embedded(), [set.clone()]);
     // Spans are reordered within an eighth of the window.
@@ -122,7 +123,8 @@ fn a_batch_leader_outside_the_window_is_counted() {
 }
 
 #[test]
-fn a_span_that_comes_too_late_is_counted() {
+#[ignore = "medium: slow without optimization"]
+fn a_span_that_comes_too_late_is_counted_medium_test() {
     let mut set = Reads::new(1).batch(1);
     let late = TraceSet { resources: set.resources.clone(), spans: vec![set.spans.remove(0)] };
     let found = explained(with_window(MIB), [set, Reads::new(2).batch(5_000), late]);
@@ -247,7 +249,8 @@ fn batch_size_and_engine_counters_correlate_with_slow_reads() {
 }
 
 #[test]
-fn reads_are_grouped_by_the_selected_key() {
+#[ignore = "medium: slow without optimization"]
+fn reads_are_grouped_by_the_selected_key_medium_test() {
     for (group_by, name) in
         [(GroupBy::Region, "region "), (GroupBy::Store, "store "), (GroupBy::Mode, "re")]
     {
@@ -322,7 +325,8 @@ fn clocks_that_differ_are_found_and_corrected_before_reads_are_attributed() {
 }
 
 #[test]
-fn a_clock_step_during_the_input_is_followed() {
+#[ignore = "medium: slow without optimization"]
+fn a_clock_step_during_the_input_is_followed_medium_test() {
     let mut reads = Reads::new(9);
     let mut batches = Vec::new();
     for ahead in [5_000_000, 0] {

@@ -37,7 +37,8 @@ pub(crate) fn analysis(retain: Retain, window_bytes: usize) -> Analysis {
 }
 
 #[test]
-fn bounded_modes_retain_no_request_of_a_large_input() {
+#[ignore = "medium: slow without optimization"]
+fn bounded_modes_retain_no_request_of_a_large_input_medium_test() {
     for retain in [Retain::Report, Retain::Chart] {
         assert!(analysis(retain, 100_000).requests().is_empty());
     }

@@ -108,7 +108,8 @@ fn invalid_parents_are_reported_and_unchanged() {
 
 /// The check must not be quadratic: each of these links leads through all earlier ones.
 #[test]
-fn a_long_chain_of_handoffs_is_checked_in_linear_time() {
+#[ignore = "medium: slow without optimization"]
+fn a_long_chain_of_handoffs_is_checked_in_linear_time_medium_test() {
     let spans = (1..=200_000).map(|id| span(id, id, None, &[id + 1, id - 1]));
     let traces = set(spans.collect());
     let parents = Parents::of(&traces);

@@ -11,7 +11,7 @@ pub(crate) fn in_own_process(variables: &[(&str, &str)], scenario: impl FnOnce()
         std::process::exit(0);
     }
     let output = Command::new(env::current_exe().unwrap())
-        .args(["--exact", thread::current().name().unwrap(), "--nocapture"])
+        .args(["--exact", thread::current().name().unwrap(), "--include-ignored", "--nocapture"])
         .env(CHILD, "1")
         .envs(variables.iter().copied())
         .output()

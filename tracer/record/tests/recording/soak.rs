@@ -85,7 +85,8 @@ fn resident_kib() -> u64 {
 }
 
 #[test]
-fn every_injected_slow_read_is_kept_and_memory_is_flat() {
+#[ignore = "medium: slow without optimization"]
+fn every_injected_slow_read_is_kept_and_memory_is_flat_medium_test() {
     // Other tests would add to the resident memory.
     eprint!("{}", in_own_process(&[], soak));
 }

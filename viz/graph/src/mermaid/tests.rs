@@ -219,7 +219,8 @@ fn dot_has_the_same_chart() {
 }
 
 #[test]
-fn mutated_charts_convert_or_report_a_position() {
+#[ignore = "medium: slow without optimization"]
+fn mutated_charts_convert_or_report_a_position_medium_test() {
     let alphabet = Vec::from_iter("[](){}<>|\"'`\\/-=.~&;:@%#*_ \n\rxo读".chars());
     let mut random = SmallRng::seed_from_u64(1);
     for _ in 0..1_000 {

@@ -208,7 +208,8 @@ fn root_depth_and_node_limit_bound_the_chart() {
 }
 
 #[test]
-fn excessive_nesting_is_rejected_with_its_position() {
+#[ignore = "medium: slow without optimization"]
+fn excessive_nesting_is_rejected_with_its_position_medium_test() {
     let many = 40_000;
     let rows = [
         format!("fn f() {{ {}1{} }}", "(".repeat(many), ")".repeat(many)),
@@ -362,7 +363,8 @@ fn manifests_give_renamed_dependencies_and_default_features() {
 }
 
 #[test]
-fn macros_that_never_end_are_reported() {
+#[ignore = "medium: slow without optimization"]
+fn macros_that_never_end_are_reported_medium_test() {
     let graph = read(&[(
         "lib.rs",
         "macro_rules! m { ($($x:tt)*) => { m!($($x)* $($x)*); m!(); } } m!(a); fn f() { m!(a); }",

@@ -53,7 +53,8 @@ fn any_dot_is_parsed_or_rejected_long_test() {
 }
 
 #[test]
-fn any_macros_are_expanded_or_rejected() {
+#[ignore = "medium: slow without optimization"]
+fn any_macros_are_expanded_or_rejected_medium_test() {
     mutated::replay(targets::TARGETS[1], &DICTIONARY, ROUNDS, targets::read);
 }
 

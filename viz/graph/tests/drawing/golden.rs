@@ -1,13 +1,11 @@
-//! Golden-file tests of the SVG and DOT output for small graphs.
-//!
-//! `UPDATE_GOLDENFILES=1 cargo test --test drawing golden::` rewrites the files.
-//! Review the diff before committing it.
+//! Snapshots of the SVG and DOT output for small graphs.
 
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
 use std::io::Write;
 use std::process::{Command, Stdio};
 
+use expect_test::expect_file;
 use raftlens_graph::internal::Chart;
 use raftlens_graph::{DrawOptions, EdgeKind, FlowEdge, FlowGraph, Format, NodeKind, draw};
 
@@ -44,13 +42,7 @@ fn everything() -> FlowGraph {
 }
 
 pub(crate) fn check(name: &str, text: &str) {
-    let path = data(name);
-    if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
-        std::fs::write(&path, text).unwrap();
-    }
-    let golden = std::fs::read_to_string(&path).unwrap_or_default();
-    let first = golden.lines().zip(text.lines()).position(|(old, new)| old != new);
-    assert!(golden == text, "{name} differs, first in line {:?}", first.map(|line| line + 1));
+    expect_file![std::path::absolute(data(name)).unwrap()].assert_eq(text);
 }
 
 fn written(graph: &FlowGraph, format: Format) -> String {

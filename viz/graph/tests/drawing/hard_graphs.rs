@@ -95,7 +95,8 @@ fn one_node_that_calls_itself() {
 }
 
 #[test]
-fn a_hub_and_a_chain() {
+#[ignore = "medium: slow without optimization"]
+fn a_hub_and_a_chain_medium_test() {
     let mut graph = FlowGraph::new("hub");
     let hub = add_node(&mut graph, "Peer", "hub", NodeKind::Function);
     let mut last = hub;
@@ -126,7 +127,8 @@ fn clusters_nested_thirty_deep() {
 }
 
 #[test]
-fn hostile_names_stay_text() {
+#[ignore = "medium: slow without optimization"]
+fn hostile_names_stay_text_medium_test() {
     let long = "x".repeat(1 << 20);
     let names = [
         "<script>alert(1)</script>",

@@ -82,7 +82,8 @@ fn violations(svg: &str) -> Vec<String> {
 }
 
 #[test]
-fn hostile_names_give_well_formed_inert_svg() {
+#[ignore = "medium: slow without optimization"]
+fn hostile_names_give_well_formed_inert_svg_medium_test() {
     for text in hostile() {
         for source_url in [None, Some("{file}#{line}".to_owned())] {
             let options = DrawOptions { source_url, heat: Heat::P99, ..DrawOptions::default() };

@@ -28,7 +28,8 @@ fn text_pixels(picture: &[u8]) -> usize {
 }
 
 #[test]
-fn text_renders_without_installed_fonts() {
+#[ignore = "medium: slow without optimization"]
+fn text_renders_without_installed_fonts_medium_test() {
     for title in ["propose", "Проверка", "εγγραφή", "çà→ñ"] {
         let with = text_pixels(&png(&named(title), &builtin_font_only(None)).unwrap().bytes);
         let without = text_pixels(&png(&named(""), &builtin_font_only(None)).unwrap().bytes);
@@ -47,7 +48,8 @@ fn a_character_without_a_glyph_is_an_error_that_names_it() {
 }
 
 #[test]
-fn scale_is_pixels_per_point() {
+#[ignore = "medium: slow without optimization"]
+fn scale_is_pixels_per_point_medium_test() {
     let svg = draw(&chart("inspect", false), &DrawOptions::default()).unwrap();
     let size = |scale| {
         let picture = png(&svg, &builtin_font_only(scale)).unwrap();

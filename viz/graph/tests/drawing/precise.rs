@@ -120,7 +120,8 @@ fn a_stale_index_is_ignored() {
 }
 
 #[test]
-fn corrupt_indexes_never_panic() {
+#[ignore = "medium: slow without optimization"]
+fn corrupt_indexes_never_panic_medium_test() {
     let whole = fs::read(shop().join("index.scip")).unwrap();
     let graph = SourceGraph::read(&[shop()]).unwrap();
     let mut random = SmallRng::seed_from_u64(5);

@@ -258,6 +258,10 @@ mod tests {
     #[test]
     fn extreme_times_do_not_overflow() {
         let found = bounds(&[(0, 1, i64::MAX), (1, 0, i64::MIN), (1, 2, i64::MIN), (2, 0, 0)]);
-        let _ = (found.offsets(3, &[]), found.between(0, 1).is_possible());
+
+        // The latencies are clamped, and the cycle 1 -> 2 -> 0 -> 1 has no bound on its last message.
+        let between = found.between(0, 1);
+        assert_eq!((between.at_least_ns, between.at_most_ns), (Some(-NONE), Some(-NONE)));
+        assert_eq!(found.offsets(3, &[]).map(|offsets| offsets.len()), Some(3));
     }
 }

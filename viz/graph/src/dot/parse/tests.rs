@@ -56,7 +56,8 @@ fn oversized_graphs_are_rejected_long_test() {
 }
 
 #[test]
-fn long_strings_and_many_statements_are_read() {
+#[ignore = "medium: slow without optimization"]
+fn long_strings_and_many_statements_are_read_medium_test() {
     let long = "\\\"x".repeat(400_000);
     let text = format!("digraph {{ a [label=\"{long}\"] }}");
     let read = document(&Source::plain(text, None)).unwrap();

@@ -122,11 +122,13 @@ fn errors_have_a_position() {
 }
 
 #[test]
-fn nothing_makes_the_reader_panic() {
-    for end in 0..CHART.len() {
-        if CHART.is_char_boundary(end) {
-            let _ = Chart::parse(&CHART[..end]);
-            let _ = Chart::parse(&CHART[end..]);
-        }
+fn a_truncated_chart_is_rejected() {
+    let (first, last) = (CHART.find("digraph").unwrap(), CHART.rfind('}').unwrap());
+    for cut in 0..CHART.len() {
+        let (head, tail) = CHART.split_at(cut);
+        assert_eq!(Chart::parse(head).is_ok(), cut > last, "{head}");
+
+        let has_header = Chart::parse(tail).is_ok();
+        assert!(!has_header || cut <= first + "di".len(), "{tail}");
     }
 }

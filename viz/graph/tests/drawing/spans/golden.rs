@@ -1,6 +1,4 @@
 //! Golden DOT files of small trees, one for each part of the growth.
-//!
-//! `UPDATE_GOLDENFILES=1 cargo test --test drawing spans::` rewrites the files. Review the diff.
 
 use raftlens_graph::internal::Edits;
 use raftlens_graph::{DrawOptions, FlowGraph, Format, Options, draw};

@@ -69,8 +69,13 @@ fn a_new_edge_is_inserted_once_after_its_siblings() {
 }
 
 #[test]
-fn malformed_text_is_split_without_a_panic() {
+fn malformed_text_is_split_into_disjoint_slices() {
     for text in ["", "\"", "digraph { a -> ", "<<<", "a:b:c -> }{ ] [", "/*", "é -> \u{7f}\"\\"] {
-        statements(text);
+        let mut end = 0;
+        for Statement { range, .. } in statements(text) {
+            assert!(end <= range.start && text.get(range.clone()).is_some(), "{range:?} of {text}");
+            end = range.end;
+        }
     }
+    assert_eq!(statements("a:b:c -> }{ ] [")[0].ends, ["a"]);
 }

@@ -309,7 +309,8 @@ fn hide_expand_and_the_limits_adjust_the_selection() {
 }
 
 #[test]
-fn recursive_macros_and_functions_end() {
+#[ignore = "medium: slow without optimization"]
+fn recursive_macros_and_functions_end_medium_test() {
     let source = "
         macro_rules! ping { ($($x:tt)*) => { pong!($($x)* $($x)*); pong!(); a() }; }
         macro_rules! pong { ($($x:tt)*) => { ping!($($x)*); ping!(); b() }; }
