@@ -10,8 +10,8 @@ const COMMIT_DIGITS: usize = 8;
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
 
-    // Only work on the code has debug assertions. Each commit would compile its tests again.
-    let is_work = env::var_os("CARGO_CFG_DEBUG_ASSERTIONS").is_some();
+    // An unoptimized build is for work on the code, where each commit would compile the tests again.
+    let is_work = env::var("OPT_LEVEL").is_ok_and(|level| level == "0");
     let commit = if is_work { None } else { of_package().or_else(of_checkout) };
 
     let version = env!("CARGO_PKG_VERSION");

@@ -5,8 +5,10 @@
 
 .PHONY: test-medium test-others test-rocksdb test-page test-jaeger
 
+# What plain `cargo test` leaves out of its own packages. `--doc` overrides their `doctest = false`.
 test-medium: setup
 	$(CARGO) test $(IN_MEMORY) --tests -- --ignored _medium_test
+	$(CARGO) test --locked --doc
 
 # The packages that plain `cargo test` does not select, such as contrib and the adapters.
 DEFAULT_PACKAGES = $(shell $(CARGO) tree --locked --depth 0 --prefix none | cut -d ' ' -f 1)
@@ -26,7 +28,7 @@ test-rocksdb: setup
 # Lints and tests the page of `raftlens view`, also in Chromium, where it visits the demo's output.
 test-page: setup
 	$(CARGO) test $(IN_MEMORY) --test cli --no-run
-	"$(CARGO_TARGET_DIR)/debug/raftlens" demo
+	[ -f out/traces.otlp.jsonl ] || "$(CARGO_TARGET_DIR)/debug/raftlens" demo
 	RAFTLENS="$(CARGO_TARGET_DIR)/debug/raftlens" sh .ci/page
 
 # Sends traces to a real Jaeger and reads them back. Builds Jaeger once; needs Go.

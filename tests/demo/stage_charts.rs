@@ -55,7 +55,12 @@ fn is_of_demo(recipe: &Recipe) -> bool {
 }
 
 /// Returns the name, the recipe and the chart of each recipe in `dot/`.
-pub(crate) fn from_source() -> Vec<(String, Recipe, FlowGraph)> {
+pub(crate) fn from_source() -> &'static [(String, Recipe, FlowGraph)] {
+    static CHARTS: LazyLock<Vec<(String, Recipe, FlowGraph)>> = LazyLock::new(draw_recipes);
+    &CHARTS
+}
+
+fn draw_recipes() -> Vec<(String, Recipe, FlowGraph)> {
     let mut charts = Vec::new();
     for path in recipe_files() {
         let recipe = Recipe::parse(&fs::read_to_string(&path).unwrap()).unwrap();
@@ -115,7 +120,7 @@ fn each_dot_file_is_what_its_recipe_draws() {
         let stored = fs::read_to_string(path.with_extension("dot")).unwrap();
 
         assert_eq!(graph.warnings(), [] as [&str; 0], "{name}");
-        assert_eq!(labels(&stored), labels(&to_dot(&graph)), "{name}: run `make manual-charts`");
+        assert_eq!(labels(&stored), labels(&to_dot(graph)), "{name}: run `make manual-charts`");
         assert!(!stored.contains("tooltip="), "{name} has the figures of one run");
         assert!(!labels(&stored).iter().any(|label| label.contains("rules.holds")), "{name}");
     }

@@ -42,7 +42,8 @@ fn count_outputs(text: &str, words: &str) -> usize {
 }
 
 #[test]
-fn every_scenario_shows_what_it_says_of_a_missing_rule() {
+#[ignore = "medium: slow without optimization"]
+fn every_scenario_shows_what_it_says_of_a_missing_rule_medium_test() {
     let mut shown = Vec::new();
     for (name, _, text) in scripts() {
         for Without { rules, words } in without(&text) {

@@ -1,5 +1,5 @@
 //! Every output has the same slow requests, causes and shares, on full, tail-sampled, retried and
-//! re-imported input. `tests/backends/record/forwarding.rs` adds the forwarder.
+//! re-imported input. `tests/contrib/backends/record/forwarding.rs` adds the forwarder.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -5,6 +5,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
+/// What the alias `cargo test-all` selects.
+const WORKSPACE: [&str; 2] = ["--workspace", "--exclude=raftlens-store"];
+
 /// Returns each crate that the tests of some packages need, with its features.
 fn builds(selection: &[&str]) -> BTreeSet<String> {
     let output = Command::new(env!("CARGO"))
@@ -19,18 +22,18 @@ fn builds(selection: &[&str]) -> BTreeSet<String> {
 }
 
 #[test]
-#[ignore = "long: seconds of CPU time without optimization"]
-fn the_documented_test_commands_share_the_builds_of_cargo_test_long_test() {
+#[ignore = "medium: needs crates that `cargo test` does not download"]
+fn the_documented_test_commands_share_the_builds_of_cargo_test_medium_test() {
     let page = fs::read_to_string("CONTRIBUTING.md").unwrap();
-    let table = page.split("\n## ").nth(1).unwrap().lines().filter(|line| line.starts_with('|'));
+    let table = page.split("\n## ").nth(2).unwrap().lines().filter(|line| line.starts_with('|'));
     let commands: Vec<&str> = table.flat_map(|line| line.split('`').skip(1).step_by(2)).collect();
     assert!(commands.len() > 10, "{commands:?}");
 
-    let all = builds(&[]);
+    let all = builds(&WORKSPACE);
     for command in commands {
         assert!(!command.contains("features"), "`{command}` selects features");
 
-        // Without `-p`, a command only filters the targets of the default packages.
+        // Without `-p`, a command only filters the targets of the default packages or of the workspace.
         let words: Vec<&str> = command.split(' ').collect();
         let packages: Vec<&[&str]> = words.windows(2).filter(|pair| pair[0] == "-p").collect();
         if !packages.is_empty() {
@@ -38,6 +41,9 @@ fn the_documented_test_commands_share_the_builds_of_cargo_test_long_test() {
             assert!(others.is_empty(), "`{command}` compiles these again: {others:#?}");
         }
     }
+
+    let others = &builds(&[]) - &all;
+    assert!(others.is_empty(), "`cargo test-all` compiles these again: {others:#?}");
 
     assert!(!builds(&["-p", "raftlens-graph"]).is_subset(&all));
 }
