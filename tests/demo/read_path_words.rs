@@ -172,7 +172,7 @@ fn the_charts_fit_a_screen_with_their_frames_and_whole_quotes_and_no_count_mediu
     ];
 
     for (name, recipe, graph) in from_source() {
-        let (svg, geometry) = draw_with_geometry(&graph, &Default::default()).unwrap();
+        let (svg, geometry) = draw_with_geometry(graph, &Default::default()).unwrap();
         assert!(
             geometry.size.width <= 880.0 && geometry.size.height <= 800.0,
             "{name}: {:?}",
