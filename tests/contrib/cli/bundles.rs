@@ -3,10 +3,12 @@
 use std::fs;
 use std::path::Path;
 
+use expect_test::expect;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::program;
+use crate::text::{flat, passage_with};
 
 const CLIENT_TRACE: &str = r#"I0506 08:00:35.000000       1 trace.go:236] Trace[5]: "Reflector ListAndWatch" name:informers/factory.go:150 (06-May-2025 08:00:05.000) (total time: 30000ms):
 Trace[5]: [30.0s] [30.0s] END
@@ -46,10 +48,13 @@ fn directory(files: &[(&str, &str)]) -> TempDir {
     directory
 }
 
-/// Returns the output of `slow`, with single spaces in place of line breaks and padding.
 fn slow(directory: &Path, arguments: &[&str]) -> String {
     let output = program::succeed(program::command(directory).arg("slow").args(arguments));
-    String::from_utf8(output.stdout).unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
+    String::from_utf8(output.stdout).unwrap()
+}
+
+fn slow_json(directory: &Path, file: &str) -> Value {
+    program::json(directory, &["slow", file])
 }
 
 #[test]
@@ -77,8 +82,10 @@ fn a_must_gather_has_its_members_and_no_others() {
     ]);
 
     let report = slow(bundle.path(), &[".", "-v"]);
+    expect!["1 etcd node, 1 extension-apiserver node, 1 kube-apiserver node, 2 Kubernetes clients 05-06 08:00:10-08:00:12 UTC"].assert_eq(&passage_with(&report, "1 etcd"));
+
+    let report = flat(&report);
     for expected in [
-        "1 etcd node, 1 extension-apiserver node, 1 kube-apiserver node, 2 Kubernetes clients",
         "kube-apiserver reads 1 - 1.20 s",
         "etcd reads 1 - 1.10 s",
         "kube-apiserver-oak",
@@ -102,11 +109,7 @@ fn minikube_logs_join_the_containers_of_a_restarted_member() {
     let bundle = directory(&[("logs.txt", &sections.concat())]);
 
     let report = slow(bundle.path(), &["logs.txt"]);
-    assert!(
-        report.starts_with("1 etcd node, 1 kube-apiserver node, 1 Kubernetes client")
-            && report.contains("2 slow reads"),
-        "{report}"
-    );
+    expect!["1 etcd node, 1 kube-apiserver node, 1 Kubernetes client 2025-05-06 08:00:01-08:00:12 UTC 2 slow reads 0 failed"].assert_eq(&passage_with(&report, "1 etcd"));
     assert!(report.contains("logs.txt:9"), "{report}");
 }
 
@@ -137,18 +140,29 @@ fn members_that_cannot_be_told_apart_are_not_blamed() {
     let bundle =
         directory(&[("mixed.log", &mixed.concat()), ("joined.log", &concatenated.concat())]);
 
-    let at_fault = |file| {
-        let report: Value = serde_json::from_str(&slow(bundle.path(), &[file, "--json"])).unwrap();
-        report["findings"][0]["at_fault"].to_string()
-    };
+    let at_fault = |file| slow_json(bundle.path(), file)["findings"][0]["at_fault"].to_string();
     assert_eq!(at_fault("mixed.log"), "[]");
     assert!(at_fault("joined.log").contains("oak"));
 
     let report = slow(bundle.path(), &["mixed.log"]);
-    assert!(
-        report.starts_with("2 etcd nodes") && report.contains("cannot be told apart"),
-        "{report}"
-    );
+    assert!(report.starts_with("2 etcd nodes"), "{report}");
+    expect!["note: mixed.log mixes the lines of several members without a pod or host, so they cannot be told apart; export the pod name with each line (kubectl logs --prefix), or one file per member"].assert_eq(&passage_with(&report, "note: mixed.log"));
+}
+
+/// Returns each finding as its label, with `?` if the log does not show why, and its wait state.
+fn findings(report: &Value) -> Vec<String> {
+    let describe = |finding: &Value| {
+        let doubt = if finding["is_unexplained"] == true { "?" } else { "" };
+        let wait = finding["wait_state"].as_str().unwrap_or("events");
+        format!("{}{doubt} in {wait}", finding["label"].as_str().unwrap())
+    };
+    report["findings"].as_array().unwrap().iter().map(describe).collect()
+}
+
+/// Returns each kind of slow or failed operation as `1 reads`.
+fn operations(report: &Value) -> Vec<String> {
+    let describe = |row: &Value| format!("{} {}", row["count"], row["name"].as_str().unwrap());
+    report["slow_operations"].as_array().unwrap().iter().map(describe).collect()
 }
 
 #[test]
@@ -167,18 +181,27 @@ fn kubernetes_logs_agree_with_upstream() {
     let authentication =
         json!({"annotations": {"apiserver.latency.k8s.io/authentication": "1.9s"}});
 
+    let prepared = update.replace("About to write a response", "Transaction prepared");
+    let structured =
+        json!({"ts": 1_746_518_412_000.25, "caller": "trace/trace.go:236", "msg": message, "v": 0});
+    let timeout =
+        r#"E0506 08:00:01.000000 1 wrap.go:53] "Timeout or abort while handling" method="GET""#;
+    let report = |log: &str| slow_json(directory(&[("api.log", log)]).path(), "api.log");
+
     for (log, expected) in [
-        (update.replace("About to write a response", "Transaction prepared"), "waited for etcd, and the log does not show why"),
-        (update.replace("About to write a response", "Transaction prepared").replace(" key:/events/a,", " "), "the API server was slow"),
-        (CLIENT_TRACE.replace("Reflector ListAndWatch", "Call Audit Events webhook"), "no findings"),
-        (json!({"ts": 1_746_518_412_000.25, "caller": "trace/trace.go:236", "msg": message, "v": 0}).to_string(), "1 slow read"),
-        (r#"E0506 08:00:01.000000 1 wrap.go:53] "Timeout or abort while handling" method="GET""#.to_owned(), "a request on api timed out once"),
-        (audit(429, "00.001", json!({})), "cause[store_busy]"),
-        (audit(429, "00.001", json!({"objectRef": {"subresource": "eviction"}})), "no findings"),
-        (audit(200, "02", authentication), "cause[authentication]"),
-        (audit(200, "30", json!({"requestURI": "/debug/pprof/profile"})), "no slow requests"),
+        (prepared.clone(), Some("quorum_slow? in agreement")),
+        (prepared.replace(" key:/events/a,", " "), Some("unknown? in unattributed")),
+        (CLIENT_TRACE.replace("Reflector ListAndWatch", "Call Audit Events webhook"), None),
+        (audit(429, "00.001", json!({})), Some("store_busy in events")),
+        (audit(429, "00.001", json!({"objectRef": {"subresource": "eviction"}})), None),
+        (audit(200, "02", authentication), Some("authentication in unattributed")),
     ] {
-        let report = slow(directory(&[("api.log", &log)]).path(), &["api.log"]);
-        assert!(report.contains(expected), "no {expected:?} for {log} in {report}");
+        assert_eq!(findings(&report(&log)), expected.as_slice(), "{log}");
     }
+
+    assert_eq!(operations(&report(&structured.to_string())), ["1 reads"]);
+    let profile = audit(200, "30", json!({"requestURI": "/debug/pprof/profile"}));
+    assert_eq!(operations(&report(&profile)), [""; 0]);
+    expect!["a request on api timed out once"]
+        .assert_eq(report(timeout)["findings"][0]["headline"].as_str().unwrap());
 }

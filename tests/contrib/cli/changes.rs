@@ -5,9 +5,11 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
-use serde_json::Value;
+use expect_test::expect;
+use serde_json::{Value, json};
 
 use crate::program;
+use crate::text::flat;
 
 const MS: u64 = 1_000_000;
 /// 2026-03-01T14:00:00Z.
@@ -147,14 +149,20 @@ fn raftlens(arguments: &[&str], directory: &Path) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Returns the regression findings of `slow` with these arguments.
-fn changes(arguments: &[&str], directory: &Path) -> Vec<String> {
-    let found: Value =
-        serde_json::from_str(&raftlens(&[&["slow", "--json"], arguments].concat(), directory))
-            .unwrap();
-    let reasons = found["reasons"].as_array().unwrap().iter();
+fn slow(arguments: &[&str], directory: &Path) -> Value {
+    serde_json::from_str(&raftlens(&[&["slow", "--json"], arguments].concat(), directory)).unwrap()
+}
+
+/// Returns the sentences of the regression findings.
+fn regressions(report: &Value) -> Vec<String> {
+    let reasons = report["reasons"].as_array().unwrap().iter();
     let changed = reasons.filter(|reason| reason["kind"] == "changed");
     changed.map(|reason| reason["sentence"].as_str().unwrap().to_owned()).collect()
+}
+
+/// Returns the regression findings of `slow` with these arguments.
+fn changes(arguments: &[&str], directory: &Path) -> Vec<String> {
+    regressions(&slow(arguments, directory))
 }
 
 #[test]
@@ -166,23 +174,21 @@ fn the_service_that_changed_is_named_and_not_its_callers_long_test() {
     before.run(0, 200);
     before.write(directory, "before.csv");
     for (wrong, expected) in [
-        (Wrong::WayToCart, "regression: calls to cart: +"),
-        (Wrong::Stock, "regression: stock adds "),
-        (Wrong::Web, "regression: calls from web: +"),
-        (Wrong::StockFails, "errors: stock SELECT stock: error rate 0% -> "),
+        (Wrong::WayToCart, expect!["regression: calls to cart: +63.3 ms of network or queue time"]),
+        (Wrong::Stock, expect!["regression: stock adds 81.7 ms of self time to GET /stock"]),
+        (Wrong::Web, expect!["regression: calls from web: +82.2 ms of network or queue time"]),
+        (Wrong::StockFails, expect!["errors: stock SELECT stock: error rate 0% -> 34%"]),
     ] {
         let mut during = Shop::new(2);
         during.wrong = wrong;
         during.run(3_600, 120);
         during.write(directory, "during.csv");
         let found = changes(&["during.csv", "--baseline", "before.csv"], directory);
-        assert!(
-            found.first().is_some_and(|sentence| sentence.starts_with(expected)),
-            "{wrong:?}: {found:#?}"
-        );
-        assert_eq!(found.len(), 1, "{wrong:?}: {found:#?}");
+        let [sentence] = &found[..] else { panic!("{wrong:?}: {found:#?}") };
+        expected.assert_eq(sentence);
+
         let reported = raftlens(&["diff", "before.csv", "during.csv"], directory);
-        assert!(reported.trim_start().starts_with(expected), "{wrong:?}: {reported}");
+        assert!(flat(&reported).starts_with(sentence), "{wrong:?}: {reported}");
     }
 }
 
@@ -198,14 +204,15 @@ fn three_calls_are_enough_if_each_takes_many_times_as_long() {
         during.wrong = wrong;
         during.run(3_600, 50);
         during.write(directory, "during.csv");
-        changes(&["during.csv", "--baseline", "before.csv"], directory)
+        slow(&["during.csv", "--baseline", "before.csv"], directory)
     };
-    let found = found_while(Wrong::WayToCard);
-    assert!(
-        found.first().is_some_and(|sentence| sentence.starts_with("regression: calls to card: +")),
-        "{found:#?}"
-    );
-    assert_eq!(found_while(Wrong::Nothing), Vec::<String>::new());
+
+    let first = &found_while(Wrong::WayToCard)["findings"][0];
+    assert_eq!(first["label"], "regression", "{first:#}");
+    assert_eq!(first["suspects"], json!(["card"]), "{first:#}");
+    assert_eq!([&first["component"]["part"], &first["component"]["callee"]], ["transit", "card"]);
+
+    assert_eq!(regressions(&found_while(Wrong::Nothing)), Vec::<String>::new());
 }
 
 #[test]

@@ -4,11 +4,14 @@
 
 use std::fs;
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
 
 use crate::program;
+use crate::text::{flat, passage_with, rows_with};
 
 /// A file with its name.
 type File = (String, String);
@@ -29,7 +32,7 @@ fn slow(files: &[File], options: &[&str]) -> String {
 
 /// Returns the text report without its line breaks and alignment.
 fn words(files: &[File], options: &[&str]) -> String {
-    slow(files, options).split_whitespace().collect::<Vec<_>>().join(" ")
+    flat(&slow(files, options))
 }
 
 fn report(files: &[File]) -> Value {
@@ -51,6 +54,16 @@ fn causes(report: &Value) -> Vec<String> {
         ["confidence", "cause"].map(|key| finding[key].as_str().unwrap()).join(" ")
     };
     report["log_findings"].as_array().unwrap().iter().map(cause).collect()
+}
+
+/// Whether the report has findings, and none of them names a cause.
+fn is_unexplained(report: &Value) -> bool {
+    let findings = report["findings"].as_array().unwrap();
+    !findings.is_empty() && findings.iter().all(|finding| finding["is_unexplained"] == true)
+}
+
+fn first_headline(report: &Value) -> &str {
+    report["findings"][0]["headline"].as_str().unwrap()
 }
 
 /// Formats seconds after 06:00 as a time of day.
@@ -138,8 +151,11 @@ fn each_log_under_a_heading_keeps_its_program_and_its_operations() {
     assert_eq!(operations(&found), ["TiDB TSO requests: 30, 0 failed", "PD reads: 1, 0 failed"]);
     assert_eq!(causes(&found)[0], "likely timestamp_oracle");
 
-    let text = words(&files, &["-v"]);
-    assert!(text.starts_with("1 PD node, 1 TiDB node, 1 TiKV node"), "{text}");
+    let text = slow(&files, &["-v"]);
+    expect!["1 PD node, 1 TiDB node, 1 TiKV node   2025-08-19 06:00:09-06:00:10 UTC"]
+        .assert_eq(text.lines().next().unwrap());
+
+    let text = flat(&text);
     assert!(
         text.contains("PD > etcd") && !text.contains("etcdctl") && !text.contains("SSD"),
         "{text}"
@@ -172,12 +188,9 @@ fn an_event_that_is_as_common_without_slow_requests_is_no_cause() {
     assert_eq!(causes(&report(&[file("n1.log", &*once)])), ["likely compaction"]);
 
     let before: String = [100.0, 200.0, 300.0].map(compaction).concat();
-    let text = words(&[file("n1.log", before + &once)], &["-v"]);
+    let text = slow(&[file("n1.log", before + &once)], &["-v"]);
     assert!(!text.contains("cause[compaction]"), "{text}");
-    assert!(
-        text.contains("compaction failed the contrast test: no request was slow at 3 of the 4"),
-        "{text}"
-    );
+    expect!["note: compaction failed the contrast test: no request was slow at 3 of the 4 times that it was logged"].assert_eq(&passage_with(&text, "note: compaction"));
 }
 
 #[test]
@@ -187,12 +200,10 @@ fn a_guess_gets_one_metric_and_no_advice_to_buy_a_disk() {
         .zip(1..)
         .map(|(took_s, at)| read(f64::from(at), *took_s))
         .collect();
-    let text = words(&[file("n1.log", log)], &[]);
+    let text = slow(&[file("n1.log", log)], &[]);
     assert_eq!(text.matches("etcd_disk_wal_fsync_duration_seconds").count(), 1, "{text}");
-    assert!(
-        text.contains("does not show why") && !text.contains("cause[") && !text.contains("SSD"),
-        "{text}"
-    );
+    assert!(!text.contains("cause[") && !text.contains("SSD"), "{text}");
+    expect!["n1 was slow, and the log does not show why"].assert_eq(&lines_with(&text, "n1 was"));
 }
 
 #[test]
@@ -225,9 +236,9 @@ fn the_end_of_a_long_error_is_quoted() {
         format!("{}  WARN openraft::replication: {message}\n", stamp(at_s))
     };
 
-    let text = words(&[file("kv1.log", [1.0, 2.0, 3.0].map(line).concat())], &[]);
-    assert!(text.contains("No route to host (os error 113)"), "{text}");
-    assert!(!text.contains("does not show why"), "{text}");
+    let text = slow(&[file("kv1.log", [1.0, 2.0, 3.0].map(line).concat())], &[]);
+    assert!(flat(&text).contains("No route to host (os error 113)"), "{text}");
+    expect!["an RPC from kv1 to node 2 failed 3 times"].assert_eq(&lines_with(&text, "kv1 to"));
 }
 
 #[test]
@@ -235,8 +246,8 @@ fn an_error_is_counted_although_the_slowest_request_succeeded() {
     let fields = json!({"took": "200ms", "prefix": "read-only range ", "request": "key:\"/fern\" ", "error": "context canceled"});
     let failed = |end_s| etcd(end_s, "apply request took too long", &fields);
 
-    let text = words(&[file("n1.log", failed(5.0) + &failed(9.0) + &read(20.0, 3.0))], &[]);
-    assert!(text.contains("failed in error 2 etcd context canceled"), "{text}");
+    let text = slow(&[file("n1.log", failed(5.0) + &failed(9.0) + &read(20.0, 3.0))], &[]);
+    assert_eq!(rows_with(&text, "etcd  context"), "2 etcd context canceled");
 }
 
 #[test]
@@ -258,9 +269,13 @@ fn a_slow_lease_revocation_is_cited_and_no_cause() {
         )
     };
     let log = apply(30.0, "header:<ID:1 > lease_revoke:<id:77>") + &read(30.001, 3.5);
-    let text = words(&[file("n1.log", log)], &["-v"]);
-    assert!(text.contains("does not show why") && !text.contains("cause["), "{text}");
-    assert!(text.contains("lease revocation, 4.00 s"), "{text}");
+    let files = [file("n1.log", log)];
+    let found = report(&files);
+    assert!(is_unexplained(&found), "{found:#}");
+    expect![[
+        r#"--> ./n1.log:1 06:00:30.000: lease revocation, 4.00 s "apply request took too long""#
+    ]]
+    .assert_eq(&passage_with(&slow(&files, &["-v"]), "revocation"));
 }
 
 #[test]
@@ -323,11 +338,17 @@ fn a_journal_in_any_language_keeps_its_hosts() {
         let lines = [("ash", compaction(1.0)), ("elm", fsync(9.0, 1.5)), ("elm", read(9.0, 1.4))];
         let journal =
             lines.map(|(host, line)| format!("{month} 19 06:00:09 {host} etcd[640]: {line}"));
-        let text = words(&[file("journal.txt", journal.concat())], &[]);
-        assert!(
-            text.starts_with("2 etcd nodes") && text.contains("slow disk on elm"),
-            "{month}: {text}"
+        let found = report(&[file("journal.txt", journal.concat())]);
+
+        let nodes = found["nodes"].as_array().unwrap().iter();
+        assert_eq!(Vec::from_iter(nodes.map(|node| &node["name"])), ["ash", "elm"], "{month}");
+        assert_eq!(
+            operations(&found),
+            ["etcd reads: 1, 0 failed", "etcd fsyncs: 1, 0 failed"],
+            "{month}"
         );
+        assert_eq!(causes(&found), ["likely disk_sync"], "{month}");
+        assert_eq!(found["findings"][0]["at_fault"], json!([{"kind": "node", "name": "elm"}]));
     }
 }
 
@@ -483,8 +504,7 @@ fn the_same_leader_in_the_same_term_is_no_election() {
         etcd(at_s, &format!("raft.node: aa11 {text} bb22 at term 4"), &json!({}))
     };
     let log = [raft(10.0, "lost leader"), raft(11.5, "elected leader"), read(11.6, 2.0)];
-    let text = words(&[file("n1.log", log.concat())], &[]);
-    assert!(text.contains("for 1.50 s without an election"), "{text}");
+    expect!["n1 missed its leader's heartbeats for 1.50 s without an election, and the log does not show why"].assert_eq(first_headline(&report(&[file("n1.log", log.concat())])));
 }
 
 /// Returns a line about something that took a tenth of a 5 s read or less.
@@ -523,13 +543,16 @@ fn short_events_remove_no_finding_and_explain_no_long_request() {
     let labels = |mut lines: Vec<(f64, String)>| {
         lines.sort_by(|one, other| one.0.total_cmp(&other.0));
         let log: String = lines.into_iter().map(|(_, line)| line).collect();
-        let text = words(&[file("n1.log", log)], &["-v", "--top", "20"]);
-        let text = text.replace("n1 was slow, and the log does not show why", "cause[unknown]");
+        let found = slow(&[file("n1.log", log)], &["--json", "--top", "20"]);
+        let found: Value = serde_json::from_str(&found).unwrap();
+        let findings = found["findings"].as_array().unwrap();
 
         ["1.73 s", "2.80 s", "5.00 s"].map(|took| {
-            let block =
-                text.split("cause[").skip(1).find(|block| block.contains(&format!("took {took}")));
-            block.map(|block| block.split(']').next().unwrap().to_owned())
+            let took = format!("took {took}");
+            let finding = findings.iter().find(|it| it["evidence"].to_string().contains(&took))?;
+            let label = finding["label"].as_str().unwrap();
+            assert_eq!(finding["is_unexplained"] == true, label == "unknown", "{finding:#}");
+            Some(label.to_owned())
         })
     };
     let alone = labels(incidents.clone());
@@ -609,13 +632,14 @@ fn a_trace_that_a_stall_delayed_is_the_same_read() {
 
 #[test]
 fn the_response_count_is_the_number_of_keys_unless_the_read_had_a_limit() {
-    for (request, size) in
-        [("key:\"/a\" ", ": 2500 keys, 3.0 MB"), ("key:\"/a\" limit:500 ", ": 3.0 MB")]
-    {
+    for (request, headline) in [
+        ("key:\"/a\" ", expect!["large range read: 2500 keys, 3.0 MB"]),
+        ("key:\"/a\" limit:500 ", expect!["large range read: 3.0 MB"]),
+    ] {
         let fields = json!({"time spent": "400ms", "response type": "/etcdserverpb.KV/Range",
             "response count": 2500, "response size": 3_000_000, "request content": request});
-        let text = words(&[file("n1.log", etcd(5.0, "request stats", &fields))], &[]);
-        assert!(text.contains(&format!("large range read{size}")), "{text}");
+        let found = report(&[file("n1.log", etcd(5.0, "request stats", &fields))]);
+        headline.assert_eq(first_headline(&found));
     }
 }
 

@@ -1,6 +1,5 @@
 //! The wording of the reports on logs and metrics, as snapshots in `tests/cli/logs/`.
 
-use std::fs;
 use std::process::Output;
 
 use serde_json::Value;

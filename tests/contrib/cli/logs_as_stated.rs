@@ -3,11 +3,17 @@
 use std::fs;
 use std::process::Command;
 
-use serde_json::json;
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
+use serde_json::{Value, json};
+
+use crate::text::{flat, passage_with};
 
 /// The outputs of a subcommand, each without line breaks and alignment.
 struct Output {
     report: String,
+    /// The report as it was printed.
+    printed: String,
     warnings: String,
     /// The file `out.svg`, if the options name it.
     picture: String,
@@ -24,15 +30,19 @@ fn run(arguments: &[&str], files: &[(&str, &str)]) -> Output {
 
     let output = command.output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let words = |bytes: &[u8]| {
-        String::from_utf8_lossy(bytes).split_whitespace().collect::<Vec<_>>().join(" ")
-    };
+    let words = |bytes: &[u8]| flat(&String::from_utf8_lossy(bytes));
     let picture = fs::read(directory.path().join("out.svg")).unwrap_or_default();
     Output {
         report: words(&output.stdout),
+        printed: String::from_utf8_lossy(&output.stdout).into_owned(),
         warnings: words(&output.stderr),
         picture: words(&picture),
     }
+}
+
+fn first_finding(files: &[(&str, &str)]) -> Value {
+    let mut report: Value = serde_json::from_str(&run(&["slow", "--json"], files).printed).unwrap();
+    report["findings"][0].take()
 }
 
 /// Returns the text and the picture of every output that shows a request.
@@ -152,8 +162,10 @@ fn the_call_of_a_client_is_not_raft_consensus() {
 fn a_request_without_steps_waited_for_nothing_in_particular() {
     let log = vault_line("PUT");
     let files = [("v1.log", &*log)];
-    let report = run(&["slow"], &files).report;
-    assert!(report.contains("requests were slow, and the log does not show why"), "{report}");
+    let finding = first_finding(&files);
+    assert!(finding["is_unexplained"] == true && finding["wait_state"].is_null(), "{finding:#}");
+    expect!["requests were slow, and the log does not show why"]
+        .assert_eq(finding["headline"].as_str().unwrap());
 
     let picture = run(&["explain", "-o", "out.svg"], &files).picture;
     assert!(picture.contains("waited 2.10 s") && !picture.contains("quorum"), "{picture}");
@@ -164,12 +176,25 @@ fn no_output_has_a_year_that_the_log_lacks() {
     let klog = http_line("0914 23:59:58", "GET") + &http_line("0915 00:00:09", "PUT");
     let syslog = "Sep 14 23:59:58 cp1 etcd[88]: read-only range request \"key:\\\"/k\\\" \" with \
                   result \"range_response_count:1 size:9\" took too long (1.4s) to execute\n";
-    for log in [&klog, syslog] {
+    for (log, warning) in [
+        (
+            &*klog,
+            expect![
+                "raftlens: warning: a.log: the timestamps have no year; the current one is assumed for --since, JSON, and comparisons with other inputs"
+            ],
+        ),
+        (
+            syslog,
+            expect![
+                "raftlens: warning: a.log: the timestamps have no year; the current one is assumed for --since, JSON, and comparisons with other inputs"
+            ],
+        ),
+    ] {
         let files = [("a.log", log)];
         let outputs = all_outputs(&files);
         assert_eq!(full_date(&outputs), None, "{outputs}");
         assert!(outputs.contains("09-14 23:59:5"), "{outputs}");
-        assert!(run(&["slow"], &files).warnings.contains("a.log: the timestamps have no year"));
+        warning.assert_eq(&run(&["slow"], &files).warnings);
     }
 }
 
@@ -200,8 +225,9 @@ fn the_id_of_a_trace_is_no_time() {
 #[test]
 fn a_cluster_of_one_is_told_nothing_about_peers() {
     let alone = etcd_line("08:00:00.1", "started as single-node; fast-forwarding election ticks");
-    let report = run(&["slow"], &[("n1.log", &(alone + &etcd_write()))]).report;
-    assert!(report.contains("does not show why"), "{report}");
+    let Output { report, printed, .. } = run(&["slow"], &[("n1.log", &(alone + &etcd_write()))]);
+    expect!["n1 waited for Raft consensus, and the log does not show why"]
+        .assert_eq(&lines_with(&printed, "n1 waited"));
     for words in ["quorum_network", "other members", "the leader"] {
         assert!(!report.contains(words), "{words}: {report}");
     }
@@ -225,10 +251,10 @@ fn the_rows_of_operations_reconcile_with_the_number_of_requests() {
     };
     let log = etcd_write() + &apply("08:12:44.5") + &apply("09:12:44.5");
 
-    let report = run(&["slow"], &[("n1.log", &log)]).report;
-    for words in
-        ["2 slow requests", "etcd writes 1", "etcd applies 2", "requests: 1 of the applies"]
-    {
+    let Output { report, printed, .. } = run(&["slow"], &[("n1.log", &log)]);
+    expect!["not counted as requests: 1 of the applies, which may be parts of others"]
+        .assert_eq(&passage_with(&printed, "requests:"));
+    for words in ["2 slow requests", "etcd writes 1", "etcd applies 2"] {
         assert!(report.contains(words), "{words}: {report}");
     }
 }
@@ -245,7 +271,7 @@ fn a_dump_without_the_total_has_a_count_and_no_share() {
 
 #[test]
 fn a_leader_that_wins_its_own_election_is_not_replaced() {
-    let report = |winner: &str| {
+    let headline = |winner: &str| {
         let failure = json!({"level": "warn", "ts": "2023-09-14T08:12:43.1Z",
             "caller": "etcdserver/util.go:170", "msg": "apply request took too long", "took": "3s",
             "prefix": "read-only range ", "request": "key:\"/k\" ", "response": "",
@@ -257,11 +283,12 @@ fn a_leader_that_wins_its_own_election_is_not_replaced() {
                 &format!("raft.node: 77aa01 elected leader {winner} at term 4"),
             )
             + &format!("{failure}\n");
-        run(&["slow"], &[("a.log", &log)]).report
+        first_finding(&[("a.log", &log)])["headline"].as_str().unwrap().to_owned()
     };
 
-    assert!(report("88bb02").contains("was elected again"), "{}", report("88bb02"));
-    assert!(report("99cc03").contains("another was elected"), "{}", report("99cc03"));
+    expect!["the leader, 88bb02, lost its leadership and was elected again"]
+        .assert_eq(&headline("88bb02"));
+    expect!["the leader, 88bb02, was lost and another was elected"].assert_eq(&headline("99cc03"));
 }
 
 #[test]
@@ -288,9 +315,12 @@ fn a_finding_on_events_does_not_deny_an_earlier_slow_request() {
 2023-09-14 08:09:00.004000 I | raft: raft.node: 77aa0177aa0177aa elected leader 99cc0399cc0399cc at term 9
 2023-09-14 08:09:06.000000 W | etcdserver: timed out waiting for read index response
 ";
-    let Output { report, picture, .. } = run(&["explain", "-o", "out.svg"], &[("etcd.log", log)]);
+    let Output { report, printed, picture, .. } =
+        run(&["explain", "-o", "out.svg"], &[("etcd.log", log)]);
+    let remark = lines_with(&printed, "logged request");
+    expect!["no logged request belongs to the first finding"].assert_eq(&remark);
+    assert!(picture.contains("logged request"), "{picture}");
     for output in [report, picture] {
-        assert!(output.contains("no logged request belongs to"), "{output}");
         assert!(!output.contains("no slow request"), "{output}");
     }
 }

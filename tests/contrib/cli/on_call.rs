@@ -2,8 +2,10 @@
 
 use std::process::{Command, Output};
 
+use expect_test::expect;
 use raftlens_test_support::etcd_metrics::{Event, Fault, Recording, START_S};
 use raftlens_test_support::http::{Server, response};
+use raftlens_test_support::snapshot::lines_with;
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -84,7 +86,7 @@ fn a_script_learns_whether_an_incident_goes_on_long_test() {
     // The status does not depend on a reader of the report.
     let (reader, writer) = std::io::pipe().unwrap();
     drop(reader);
-    let mut command = Command::new(crate::program::PATH);
+    let mut command = Command::new(program::PATH);
     command.current_dir(&directory).args(["slow", "day.txt", "--fail-if-ongoing"]).stdout(writer);
     assert_eq!(command.status().unwrap().code(), Some(4));
 
@@ -120,8 +122,6 @@ fn the_metrics_of_a_member_are_read_from_its_address() {
         Server::start(|_, _| response(200, "etcd_server_slow_apply_total 3712\n")).address;
 
     let report = stdout(&tempfile::tempdir().unwrap(), &[&format!("{address}/metrics")]);
-    assert!(
-        report.contains(&format!("metrics of {address}: applies over 100 ms: 3712")),
-        "{report}"
-    );
+    expect!["metrics of ADDRESS: applies over 100 ms: 3712"]
+        .assert_eq(&lines_with(&report.replace(&address.to_string(), "ADDRESS"), "3712"));
 }

@@ -2,15 +2,33 @@
 //!
 //! The inputs were written for this test, after the sources of etcd, TiDB, NATS and the API server.
 
+use expect_test::expect;
 use serde_json::{Value, json};
 
 use crate::sandbox::Sandbox;
+use crate::text::{flat, passage_with};
+
+fn with_log(log: &str) -> Sandbox {
+    let sandbox = Sandbox::new();
+    sandbox.write_text("m1.log", log);
+    sandbox
+}
+
+fn printed(log: &str) -> String {
+    with_log(log).stdout(&["slow", "m1.log"])
+}
 
 /// Returns the report without its line breaks and alignment.
 fn slow(log: &str) -> String {
-    let sandbox = Sandbox::new();
-    sandbox.write_text("m1.log", log);
-    sandbox.stdout(&["slow", "m1.log"]).split_whitespace().collect::<Vec<_>>().join(" ")
+    flat(&printed(log))
+}
+
+fn first_finding(log: &str) -> Value {
+    with_log(log).json(&["slow", "m1.log"])["findings"][0].take()
+}
+
+fn first_headline(log: &str) -> String {
+    first_finding(log)["headline"].as_str().unwrap().to_owned()
 }
 
 fn stamp(second: f64) -> String {
@@ -75,8 +93,8 @@ fn a_time_without_a_leader_lasts_until_the_election() {
     let member = |second, text| line(second, &format!("1a2b3c4d5e6f7081 {text}"), json!({}));
     let stepped_down = member(10.0, "stepped down to follower since quorum is not active");
     let dropped = member(14.0, "no leader at term 8; dropping index reading msg");
-    let report = slow(&[stepped_down, dropped, elected(17.0)].concat());
-    assert!(report.contains("had no leader for 7.00 s"), "{report}");
+    expect!["m1 had no leader for 7.00 s"]
+        .assert_eq(&first_headline(&[stepped_down, dropped, elected(17.0)].concat()));
 }
 
 #[test]
@@ -131,12 +149,9 @@ fn harmless_lines_of_the_api_server_are_no_causes() {
 
     let addon =
         "E0203 08:00:01.000000 1 available_controller.go:1] v1.a.io failed with: no response\n";
-    let report = slow(&format!("{API_START}{addon}"));
-    assert!(
-        report.contains("check of the extension API server for v1.a.io")
-            && !report.contains("cause["),
-        "{report}"
-    );
+    let report = printed(&format!("{API_START}{addon}"));
+    assert!(!report.contains("cause["), "{report}");
+    expect!["note: the availability check of the extension API server for v1.a.io failed (1 line, m1.log:2); no request timed out then"].assert_eq(&passage_with(&report, "v1.a.io"));
 }
 
 #[test]
@@ -153,17 +168,18 @@ fn a_write_that_timed_out_explains_only_the_request_of_its_client() {
 
 #[test]
 fn a_wait_of_the_api_server_for_etcd_is_no_cause() {
-    let report = slow(
+    let finding = first_finding(
         "I0203 08:00:02.000000 1 trace.go:1] Trace[1]: \"GuaranteedUpdate etcd3\" type:*core.Pod (03-Feb-2026 08:00:00.000) (total time: 2000ms):\n\
          Trace[1]: ---\"Transaction committed\" 1999ms (08:00:02.000)\nTrace[1]: [2s] [2s] END\n",
     );
-    assert!(report.contains("waited for etcd, and the log does not show why"), "{report}");
+    assert_eq!([&finding["label"], &finding["wait_state"]], ["quorum_slow", "agreement"]);
+    assert_eq!(finding["is_unexplained"], true);
 }
 
 fn plan(rows: &str, footer: &str) -> String {
-    slow(&format!(
+    format!(
         "| id | estRows | actRows | task | access object | execution info | operator info | memory | disk |\n{rows}{footer}\n"
-    ))
+    )
 }
 
 #[test]
@@ -171,41 +187,38 @@ fn a_plan_gives_its_spill_its_scanned_rows_and_the_time_of_its_client() {
     let sort = |took| {
         format!("| Sort_1 | 9.00 | 9 | root | | time:{took}, loops:2 | a | 1 MB | 75.5 MB |\n")
     };
-    assert!(plan(&sort("4s"), "").contains("Sort_1 spilled 75.5 MB to disk"));
+    expect!["note: plan: Sort_1 spilled 75.5 MB to disk"]
+        .assert_eq(&passage_with(&printed(&plan(&sort("4s"), "")), "75.5 MB"));
 
-    let report = plan(&sort("2ms"), "1 row in set (1 min 3.50 sec)");
-    assert!(
-        report.contains("63.5 s") && report.contains("its operators took only 2.00 ms"),
-        "{report}"
-    );
+    let report = printed(&plan(&sort("2ms"), "1 row in set (1 min 3.50 sec)"));
+    assert!(report.contains("63.5 s"), "{report}");
+    expect!["note: plan: its operators took only 2.00 ms; Sort_1 spilled 75.5 MB to disk"]
+        .assert_eq(&passage_with(&report, "operators"));
 
     let scan = "| TableReader_2 | 1.00 | 1 | root | | time:3s, loops:2, cop_task: {num: 4, tot_proc: 9s} | data | 1 KB | N/A |\n\
                 | └─TableFullScan_1 | 1.00 | 7000000 | cop[tikv] | table:alias | | none | N/A | N/A |\n";
-    let report = plan(scan, "");
+    let report = slow(&plan(scan, ""));
     assert!(report.contains("7000000 keys scanned") && !report.contains("TABLE alias"), "{report}");
 }
 
 #[test]
 fn a_failed_load_of_statistics_is_named() {
-    let report = slow(
+    let report = printed(
         "# Time: 2026-02-03T08:00:02.0Z\n# Txn_start_ts: 1\n# Query_time: 0.7\n# Compile_time: 0.69\n\
          # Optimize_time: 0.68\n# IsSyncStatsFailed: true\nselect 1;\n",
     );
-    assert!(
-        report.contains("waited for table statistics") && !report.contains("prepared"),
-        "{report}"
-    );
+    expect!["cause[planning]: the optimizer waited for table statistics to load"]
+        .assert_eq(&passage_with(&report, "cause[planning]"));
+    assert!(!report.contains("prepared"), "{report}");
 }
 
 #[test]
 fn a_store_request_is_quoted_in_its_own_words_and_its_backoff_is_cited() {
-    let report = slow(
+    let report = printed(
         "[2026/02/03 08:00:02.000 +00:00] [INFO] [coprocessor.go:1] [\"[TIME_COP_PROCESS] resp_time:500ms txnStartTS:1 \
          region_id:4 store_addr:10.1.1.1:20160 backoff_ms:400 backoff_types:[txnLock] kv_process_ms:450\"]\n",
     );
-    assert!(
-        report.contains("\"kv_process_ms:450")
-            && report.contains("400 ms of 850 ms: backoff (txnLock)"),
-        "{report}"
-    );
+    assert!(report.contains("\"kv_process_ms:450"), "{report}");
+    expect!["--> m1.log:1 08:00:02.000: 400 ms of 850 ms: backoff (txnLock), region 4"]
+        .assert_eq(&passage_with(&report, "(txnLock)"));
 }

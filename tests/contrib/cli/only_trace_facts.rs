@@ -1,20 +1,42 @@
 //! Traces open as tools write them, and a report on them has no figure that nothing measures.
 
+use expect_test::expect;
 use serde_json::{Value, json};
 
 use crate::sandbox::Sandbox;
+use crate::text::{flat, passage_with};
 
 const EPOCH_US: u64 = 1_780_000_000_000_000;
 
-/// Returns the output of a command on one file, without its line breaks and alignment.
-fn run(command: &str, text: &str) -> String {
+/// Returns the standard output and standard error of a command on one file.
+fn printed(command: &str, text: &str) -> String {
     let sandbox = Sandbox::new();
     sandbox.write_text("input", text);
     let output = sandbox.command(&[command, "input"]).output().unwrap();
 
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert!(output.status.success(), "{text}");
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
+    text
+}
+
+/// As [`printed`], without line breaks and alignment.
+fn run(command: &str, text: &str) -> String {
+    flat(&printed(command, text))
+}
+
+fn explained(text: &str) -> Value {
+    let sandbox = Sandbox::new();
+    sandbox.write_text("input", text);
+    sandbox.json(&["explain", "input"])
+}
+
+/// Asserts that the first reason of a request is this much self time of this operation.
+#[track_caller]
+fn assert_self_time(explained: &Value, operation: &str, ms: u64) {
+    let reason = &explained["reasons"][0];
+    assert_eq!([&reason["kind"], &reason["what"]], ["slow_operation", operation]);
+    assert_eq!(reason["ns"], ms * 1_000_000);
+    assert_eq!(explained["rows"][0]["part"], "self_time");
 }
 
 /// Returns each span of a file as `parent>name`.
@@ -59,10 +81,10 @@ fn a_leaf_is_the_caller_of_its_sibling_in_another_service() {
             span([2, 1], "db rpc", [1_000, 48_000]),
             span([3, 1], callee, [1_200, 40_000])
         ]);
-        run("explain", &spans.to_string())
+        explained(&spans.to_string())
     };
-    assert!(report("store scan").contains("self time: store scan has 40.0 ms"));
-    assert!(report("db scan").contains("self time: db rpc has 48.0 ms"));
+    assert_self_time(&report("store scan"), "store scan", 40);
+    assert_self_time(&report("db scan"), "db rpc", 48);
 }
 
 #[test]
@@ -102,7 +124,8 @@ fn a_server_span_with_the_name_of_its_client_span_is_no_transit() {
 fn a_cycle_of_parents_gets_a_warning() {
     let spans =
         json!([span([1, 2], "a outer", [0, 9_000]), span([2, 1], "a inner", [1_000, 5_000])]);
-    assert!(run("explain", &spans.to_string()).contains("is its own ancestor"));
+    expect!["warning: a outer is its own ancestor, and is analysed as a root span"]
+        .assert_eq(&passage_with(&printed("explain", &spans.to_string()), "ancestor"));
 }
 
 #[test]
@@ -119,7 +142,7 @@ fn the_spans_of_tikv_have_a_start() {
         json!({ "span_id": id, "parent_id": parent, "begin_unix_time_ns": start_ns, "duration_ns": took_ms * 1_000_000, "event": format!("s{id}") })
     };
     let trace = json!({ "trace_id": 5, "spans": [span(1, 0, 0, 90), span(2, 1, 1, 20), span(3, 1, 2, 20)] });
-    assert!(run("explain", &trace.to_string()).contains("s1 has 69.0 ms of self time"));
+    assert_self_time(&explained(&trace.to_string()), "s1", 69);
 }
 
 #[test]
@@ -191,15 +214,18 @@ fn a_span_that_never_closes_is_the_slowest_request() {
         json!({ "timestamp": time, "level": "INFO", "fields": fields, "target": "shop", "span": span, "spans": [] }).to_string()
     });
 
-    for log in [text.join("\n"), text.join("\r"), json.join("\n")] {
-        let report = run("slow", &log);
-        assert!(
-            report.starts_with("3 requests")
-                && report.contains("slowest of 3 requests: get, 20.0 s"),
-            "{report}"
-        );
-        assert!(report.contains("1 span never ended"), "{report}");
-    }
+    let facts = |log: String| {
+        let report = printed("slow", &log);
+        assert!(report.starts_with("3 requests"), "{report}");
+        ["slowest", "1 span"].map(|key| passage_with(&report, key)).join("\n")
+    };
+
+    let of_text = facts(text.join("\n"));
+    expect![[r#"
+        - in the slowest of 3 requests: get, 20.0 s
+        raftlens: input: 1 span never ended; counted up to the end of the enclosing span or of the input"#]].assert_eq(&of_text);
+    assert_eq!(facts(text.join("\r")), of_text);
+    assert_eq!(facts(json.join("\n")), of_text);
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! The files that operators of Kubernetes and TiKV have give their cause, or none if they are healthy.
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use serde_json::{Value, json};
 
 use crate::sandbox::Sandbox;
@@ -39,9 +41,21 @@ fn tikv_line(time: &str, rest: &str) -> String {
 #[test]
 fn the_metrics_of_the_api_server_name_the_slow_layer() {
     for (metric, label, expected) in [
-        ("flowcontrol_request_wait", "priority_level", "in priority level low"),
-        ("admission_webhook_admission", "name", "admission: slow admission webhook low: 400 ms"),
-        ("authorization_webhook", "name", "authorization: slow authorization webhook low: 400 ms"),
+        (
+            "flowcontrol_request_wait",
+            "priority_level",
+            expect!["store_queue: queued by API Priority and Fairness in priority level low"],
+        ),
+        (
+            "admission_webhook_admission",
+            "name",
+            expect!["admission: slow admission webhook low: 400 ms"],
+        ),
+        (
+            "authorization_webhook",
+            "name",
+            expect!["authorization: slow authorization webhook low: 400 ms"],
+        ),
     ] {
         let dump = |seconds: f64| {
             let name = format!("apiserver_{metric}_duration_seconds");
@@ -49,7 +63,7 @@ fn the_metrics_of_the_api_server_name_the_slow_layer() {
                 "{name}_sum{{{label}=\"low\"}} {seconds}\n{name}_count{{{label}=\"low\"}} 100\n"
             )
         };
-        assert!(first_finding(&dump(40.0)).ends_with(expected), "{metric}");
+        expected.assert_eq(&first_finding(&dump(40.0)));
         assert_eq!(first_finding(&dump(0.4)), "");
     }
 
@@ -72,7 +86,8 @@ fn an_audit_id_leads_from_the_client_to_the_member() {
     ]);
 
     let text = sandbox.stdout(&["explain", "audit.log", "n1.log", AUDIT_ID]);
-    assert!(text.contains("large LIST of pods by exporter"), "{text}");
+    expect!["cause[large_range]: large LIST of pods by exporter: 90000 keys, 400.0 MB (likely)"]
+        .assert_eq(&lines_with(&text, "cause["));
     let diagram = sandbox.stdout(&["explain", "audit.log", "n1.log", AUDIT_ID, "-f", "mermaid"]);
     assert!(
         ["as client", "as kube-apiserver", "as n1"].iter().all(|name| diagram.contains(name)),
@@ -104,8 +119,10 @@ fn write_stalls_and_full_disks_of_tikv_are_causes() {
     let usage = |change: &str| {
         first_finding(&tikv_line("10:00:00", &format!("[\"disk usage {change}, available=9\"]")))
     };
-    assert!(usage("Normal->AlmostFull").contains("is almost full"));
-    assert!(usage("AlmostFull->AlreadyFull").contains("is full"));
+    expect!["out_of_space: the disk of n1 is almost full, so it rejects ordinary writes"]
+        .assert_eq(&usage("Normal->AlmostFull"));
+    expect!["out_of_space: the disk of n1 is full, so it rejects writes"]
+        .assert_eq(&usage("AlmostFull->AlreadyFull"));
     assert_eq!(usage("AlmostFull->Normal"), "");
 }
 
@@ -128,7 +145,7 @@ fn a_subquery_counts_and_a_fast_plan_has_no_cause() {
 
     let subquery =
         "ScalarSubQuery_5\t0\troot\t\tOutput\n└─Sort_6\t1\troot\ttime:3s, loops:2\tt.a\n";
-    assert_eq!(first_finding(&(plan + subquery)), "computing: slow plan operator Sort_6");
+    expect!["computing: slow plan operator Sort_6"].assert_eq(&first_finding(&(plan + subquery)));
 }
 
 #[test]
@@ -143,7 +160,7 @@ fn a_write_that_failed_without_logged_requests_did_not_compute() {
         )
     };
 
-    assert_eq!(first_finding(&statement(true)), "computing: slow plan operator Insert_1");
+    expect!["computing: slow plan operator Insert_1"].assert_eq(&first_finding(&statement(true)));
     assert!(!first_finding(&statement(false)).contains("computing"));
 }
 
@@ -204,10 +221,9 @@ fn one_slow_fsync_is_no_p99() {
 fn a_slow_list_without_a_size_is_not_called_large() {
     let event = audit_event("list", 900, &json!({}));
     let text = sandbox(&[("audit.log", &event)]).stdout(&["slow", "."]);
-    assert!(
-        text.contains("does not show why") && !text.contains("large") && !text.contains("cause["),
-        "{text}"
-    );
+    assert!(!text.contains("large") && !text.contains("cause["), "{text}");
+    expect!["the API server was slow, and the log does not show why"]
+        .assert_eq(&lines_with(&text, "was slow"));
 }
 
 #[test]

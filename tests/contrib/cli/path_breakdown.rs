@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use expect_test::expect;
 use raftlens_test_support::{Sweep, untidy};
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::internal::model::duration::write_duration;
@@ -10,6 +11,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::program::stdout_of_line;
+use crate::text::{flat, passage_with};
 
 const START_US: u64 = 1_780_000_000_000_000;
 
@@ -34,15 +36,17 @@ fn json_of(directory: &Path, command: &str) -> Value {
     serde_json::from_str(&stdout_of_line(directory, &format!("{command} --json"))).unwrap()
 }
 
-fn one_line(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
+/// Returns the lines of `explain` before its table of rows.
+fn head(text: &str) -> String {
+    let (before, _) = text.split_once("time  share").unwrap();
+    Vec::from_iter(before.lines().map(flat).filter(|line| !line.is_empty())).join("\n")
 }
 
 /// Returns the text of an SVG on one line.
 fn words(svg: &str) -> String {
     let document = roxmltree::Document::parse(svg).unwrap();
     let texts = document.descendants().filter(|node| node.has_tag_name("text"));
-    one_line(&texts.filter_map(|node| node.text()).collect::<Vec<_>>().join(" "))
+    flat(&texts.filter_map(|node| node.text()).collect::<Vec<_>>().join(" "))
 }
 
 fn check_largest_rows(sweep: Sweep) {
@@ -62,7 +66,7 @@ fn check_largest_rows(sweep: Sweep) {
         let sentence = explained["reasons"][0]["sentence"].as_str().unwrap();
         assert!(sentence.contains(&label) && sentence.contains(&time), "seed {seed}: {sentence}");
 
-        let text = one_line(&stdout_of_line(path, "explain in"));
+        let text = flat(&stdout_of_line(path, "explain in"));
         let (_, table) = text.split_once("time share calls").unwrap();
         assert!(
             text.contains(sentence) && table.contains(&format!("{} {label}", row["calls"])),
@@ -121,8 +125,14 @@ fn with_outlier(outlier_us: u64) -> TempDir {
 #[test]
 fn text_json_and_picture_show_the_same_request_and_only_its_own_figures() {
     for (outlier_us, reason, why) in [
-        (9_000_000, "outlier", "a request that alone lost more time"),
-        (20_000, "example", "an example of the first finding"),
+        (
+            9_000_000,
+            "outlier",
+            expect![
+                "a request that alone lost more time (9.00 s) than the whole first finding (182 ms)"
+            ],
+        ),
+        (20_000, "example", expect!["an example of the first finding"]),
     ] {
         let directory = with_outlier(outlier_us);
         let explained = json_of(directory.path(), "explain in");
@@ -132,16 +142,19 @@ fn text_json_and_picture_show_the_same_request_and_only_its_own_figures() {
             (&json!(reason), reason == "outlier")
         );
 
-        let text = one_line(&stdout_of_line(directory.path(), "explain in"));
+        let text = flat(&stdout_of_line(directory.path(), "explain in"));
         let picture = words(&stdout_of_line(directory.path(), "explain in -f svg"));
         for output in [&text, &picture] {
             assert!(output.contains(&format!("{id:0>8}")), "{output}");
             assert!(!output.contains("regression"), "{output}");
         }
-        assert!(picture.contains(why) && !text.contains(why), "{text}");
 
-        let verbose = one_line(&stdout_of_line(directory.path(), "explain in --verbose"));
-        assert!(verbose.contains(why), "{verbose}");
+        // The last passage of the verbose report begins with the reason for the choice.
+        let verbose = stdout_of_line(directory.path(), "explain in --verbose");
+        let passage = passage_with(&verbose, "above is ");
+        let (choice, _) = passage.trim_start_matches("above is ").split_once(';').unwrap();
+        why.assert_eq(choice);
+        assert!(picture.contains(choice) && !text.contains(choice), "{text}");
     }
 }
 
@@ -175,7 +188,8 @@ fn stray_roots_get_one_line() {
     spans.extend((2..6).map(|id| span(7, (id, 0), "ping", (id * 9_000, 40))));
 
     let text = stdout_of_line(input(&spans).path(), "explain in");
-    assert!(text.contains("has 5 root spans; not shown: 4 of up to 40.0 µs"), "{text}");
+    expect!["note: the trace took 300 ms and has 5 root spans; not shown: 4 of up to 40.0 µs"]
+        .assert_eq(&passage_with(&text, "5 root"));
     assert!(!text.contains("ping"), "{text}");
 }
 
@@ -184,9 +198,9 @@ fn a_trace_without_its_root_begins_with_the_rows_of_all_its_parts() {
     let mut spans = vec![span(7, (1, 99), "plan", (0, 30_000))];
     spans.extend((2..12).map(|id| span(7, (id, 99), "upload", (id * 21_000, 20_000))));
 
-    let text = one_line(&stdout_of_line(input(&spans).path(), "explain in"));
-    assert!(text.starts_with("the trace has 11 root spans, which add up to 230 ms"), "{text}");
-    assert!(text.contains("operation 200 ms 87% 10 app upload 30.0 ms"), "{text}");
+    let text = stdout_of_line(input(&spans).path(), "explain in");
+    expect!["the trace has 11 root spans, which add up to 230 ms:"].assert_eq(&head(&text));
+    assert!(flat(&text).contains("operation 200 ms 87% 10 app upload 30.0 ms"), "{text}");
 }
 
 #[test]
@@ -194,9 +208,11 @@ fn a_gap_between_two_roots_is_named_before_the_rows() {
     let spans =
         [span(7, (1, 0), "publish", (0, 9_000)), span(7, (2, 99), "settle", (2_009_000, 500))];
 
-    let text = one_line(&stdout_of_line(input(&spans).path(), "explain in"));
-    let (before, _) = text.split_once("time share").unwrap();
-    assert!(before.contains("gap is 2.00 s, from app publish to app settle"), "{text}");
+    let text = stdout_of_line(input(&spans).path(), "explain in");
+    expect![[r#"
+        trace 00000007 app publish 9.00 ms 20:26:40 UTC
+        note: no span is open for 2.00 s of this 2.01 s trace, between its requests; the longest gap is
+        2.00 s, from app publish to app settle"#]].assert_eq(&head(&text));
 }
 
 #[test]
@@ -221,10 +237,11 @@ fn a_failed_request_begins_with_its_message_as_it_was_written() {
     spans[0]["tags"] = json!({"error": "true"});
     spans[1]["tags"] = json!({"error": "no row 31"});
 
-    let text = one_line(&stdout_of_line(input(&spans).path(), "explain in"));
-    let (head, _) = text.split_once("time share").unwrap();
-    assert!(head.contains("failed after 40.0 ms"), "{text}");
-    assert!(head.contains("app seat failed: no row 31"), "{text}");
+    let text = stdout_of_line(input(&spans).path(), "explain in");
+    expect![[r#"
+        trace 00000007 app book failed after 40.0 ms 20:26:40 UTC
+        error: app seat failed: no row 31"#]]
+    .assert_eq(&head(&text));
 }
 
 #[test]
@@ -236,10 +253,12 @@ fn the_failed_calls_of_a_request_that_succeeds_come_first_and_once() {
         failed["tags"] = json!({"error": "connection refused"});
     }
 
-    let text = one_line(&stdout_of_line(input(&spans).path(), "explain in"));
-    let (head, _) = text.split_once("time share").unwrap();
-    assert!(head.contains("error: app dial failed 3 times: connection refused"), "{text}");
-    assert!(!head.contains("seats"), "{text}");
+    let text = stdout_of_line(input(&spans).path(), "explain in");
+    expect![[r#"
+        trace 00000007 app book 40.0 ms 20:26:40 UTC
+        error: app dial failed 3 times: connection refused"#]]
+    .assert_eq(&head(&text));
+    assert!(!head(&text).contains("seats"), "{text}");
 }
 
 #[test]
@@ -255,26 +274,32 @@ fn logged_warnings_and_errors_come_first_and_those_left_out_are_counted() {
 ";
     let directory = tempfile::tempdir().unwrap();
     fs::write(directory.path().join("in"), log).unwrap();
-    let head = |command: &str| {
-        let text = one_line(&stdout_of_line(directory.path(), command));
-        text.split_once("time share").unwrap().0.to_owned()
-    };
+    let head_of = |command: &str| head(&stdout_of_line(directory.path(), command));
 
-    let text = head("explain in");
-    assert!(text.contains("load failed: disk full warning: job logged: replica 1 lags"), "{text}");
-    assert!(text.contains("1 more logged message") && !text.contains("routine"), "{text}");
+    let text = head_of("explain in");
+    expect![[r#"
+        trace b252bd3116c2b7146a95d7d33c22d822 job 40.0 ms 10:00:00 UTC
+        error: load failed: disk full
+        warning: job logged: replica 1 lags
+        warning: job logged: replica 2 lags
+        warning: job logged: replica 3 lags
+        note: 1 more logged message; --verbose lists all"#]]
+    .assert_eq(&text);
+    assert!(!text.contains("routine"), "{text}");
     assert_eq!(text.matches("disk full").count(), 1, "{text}");
-    assert!(head("explain in --verbose").contains("replica 4 lags"));
+    assert!(head_of("explain in --verbose").contains("replica 4 lags"));
 }
 
 #[test]
 fn work_after_the_response_is_stated_but_has_no_row() {
     let spans = [span(7, (1, 0), "order", (0, 19_000)), span(7, (2, 1), "mail", (18_000, 106_000))];
 
-    let text = one_line(&stdout_of_line(input(&spans).path(), "explain in"));
-    let (rows, tree) = text.split_once("total self").unwrap();
+    let text = stdout_of_line(input(&spans).path(), "explain in");
+    let words = flat(&text);
+    let (rows, tree) = words.split_once("total self").unwrap();
     assert!(!rows.contains("106 ms") && tree.contains("106 ms"), "{text}");
-    assert!(text.contains("async work continued for 105 ms after the response"), "{text}");
+    expect!["note: async work continued for 105 ms after the response (not counted)"]
+        .assert_eq(&passage_with(&text, "105 ms"));
 }
 
 #[test]
@@ -296,8 +321,8 @@ fn a_span_that_a_task_keeps_open_is_stated_without_a_cause() {
     spans[0]["annotations"] =
         json!([{"timestamp": START_US + 10_000, "value": "finished processing request"}]);
 
-    let text = one_line(&stdout_of_line(input(&spans).path(), "explain in"));
-    assert!(text.contains("after the response (1 span); that time is not counted"), "{text}");
+    let text = stdout_of_line(input(&spans).path(), "explain in");
+    expect!["note: mail was kept open for up to 2.00 s after the response (1 span); that time is not counted"].assert_eq(&passage_with(&text, "(1 span)"));
 }
 
 #[test]
@@ -306,8 +331,12 @@ fn an_error_type_alone_fails_a_request() {
     spans[0]["tags"] = json!({"error.type": "timeout"});
 
     let directory = input(&spans);
-    assert!(stdout_of_line(directory.path(), "slow in").contains("1 failed"));
-    assert!(stdout_of_line(directory.path(), "explain in").contains("app pay failed: timeout"));
+    assert_eq!(json_of(directory.path(), "slow in")["failed"], 1);
+    expect![[r#"
+        trace 00000007 app pay failed after 9.00 ms 20:26:40 UTC
+        the median of this operation is 8.00 ms
+        error: app pay failed: timeout"#]]
+    .assert_eq(&head(&stdout_of_line(directory.path(), "explain in")));
 }
 
 #[test]
@@ -322,7 +351,7 @@ fn the_only_service_gives_way_to_the_words_that_tell_rows_apart() {
         span["localEndpoint"]["serviceName"] = json!("photo-library-maintenance-worker-eu-west");
     }
 
-    let text = one_line(&stdout_of_line(input(&spans).path(), "explain in"));
+    let text = flat(&stdout_of_line(input(&spans).path(), "explain in"));
     assert!(text.contains("56% 1 copy ") && text.contains("43% 1 verify "), "{text}");
 }
 
@@ -334,6 +363,6 @@ fn the_steps_of_an_open_job_do_not_displace_a_slower_whole_request() {
         spans.push(span(2, (10 + step, 999), "scrub", (step * 500_000, length)));
     }
 
-    let text = one_line(&stdout_of_line(input(&spans).path(), "explain in"));
+    let text = flat(&stdout_of_line(input(&spans).path(), "explain in"));
     assert!(text.contains("app upload 2.00 s") && !text.contains("60 root spans"), "{text}");
 }

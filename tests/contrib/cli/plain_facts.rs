@@ -1,8 +1,11 @@
 //! A report on traces states what is obvious in its input, and nothing that the input lacks.
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use serde_json::{Value, json};
 
 use crate::sandbox::Sandbox;
+use crate::text::{flat, passage_with, rows_with};
 
 const START_US: u64 = 1_780_000_000_000_000;
 
@@ -40,14 +43,20 @@ impl Spans {
         sandbox
     }
 
+    /// Returns the report of `slow`.
+    pub(crate) fn printed(&self) -> String {
+        self.save().stdout(&["slow", "in.json"])
+    }
+
     /// Returns the report of `slow` on one line.
     pub(crate) fn report(&self) -> String {
-        flat(&self.save().stdout(&["slow", "in.json"]))
+        flat(&self.printed())
     }
-}
 
-fn flat(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
+    /// Returns the JSON report of `slow`.
+    pub(crate) fn json(&self) -> Value {
+        self.save().json(&["slow", "in.json"])
+    }
 }
 
 #[track_caller]
@@ -65,7 +74,7 @@ fn paths_that_differ_in_a_word_are_one_route() {
         spans.set(root, "tags", json!({"method": "GET", "uri": format!("/hives/{key}")}));
     }
 
-    let report = spans.save().json(&["slow", "in.json"]);
+    let report = spans.json();
     assert_eq!(report["slow"], 10);
     let expected = json!([{
         "operation": "farm GET /hives/*", "requests": 200, "failed": 0,
@@ -84,17 +93,15 @@ fn spans_below_a_loop_become_requests_with_traces_of_their_own() {
         let request = spans.add(Some(root), "milk", number * 1_000, ms);
         spans.add(Some(request), "fetch_pail", number * 1_000, ms - 1);
     }
-    assert_has(
-        &spans.report(),
-        "holds 60 calls of milk; if those are the requests, pass `--request-span",
-    );
+    expect![[r#"note: 1 long-lived root span: farm listen holds 60 calls of milk; if those are the requests, pass `--request-span "milk"`"#]].assert_eq(&passage_with(&spans.printed(), "60 calls"));
 
     let sandbox = spans.save();
     let arguments = ["slow", "in.json", "--request-span", "milk"];
     let report = sandbox.stdout(&arguments);
     assert_has(&flat(&report), "60 requests");
     assert_has(&flat(&report), " 5 slow");
-    assert_has(&sandbox.stderr(&arguments).1, "no figure counts the 1 span around the requests");
+    expect!["raftlens: --request-span: no figure counts the 1 span around the requests"]
+        .assert_eq(&lines_with(&sandbox.stderr(&arguments).1, "1 span"));
 
     // The suggested command shows that one request.
     let (_, command) = report.split_once("raftlens explain ").unwrap();
@@ -103,7 +110,8 @@ fn spans_below_a_loop_become_requests_with_traces_of_their_own() {
     assert_has(&flat(&sandbox.stdout(&command)), "farm milk 300 ms");
 
     let (_, warning) = sandbox.stderr(&["slow", "in.json", "--request-span", "shear"]);
-    assert_has(&warning, "no span is named shear");
+    expect!["raftlens: --request-span: no span is named shear"]
+        .assert_eq(&lines_with(&warning, "shear"));
 }
 
 #[test]
@@ -116,7 +124,7 @@ fn failures_are_slow_against_a_single_success() {
             spans.set(root, "tags", json!({"error": "timed out"}));
         }
 
-        let report = spans.save().json(&["slow", "in.json"]);
+        let report = spans.json();
         assert_eq!(report["slow"], failures);
         assert_eq!(report["causes"][0]["total"]["lost_ns"], failures * 2_000_000_000);
     }
@@ -129,11 +137,11 @@ fn slow_requests_are_called_the_first_only_if_they_are() {
         for number in 0..40 {
             spans.add(None, "GET /eggs", number * 1_000, if number == slow { 500 } else { 10 });
         }
-        spans.report()
+        spans.printed()
     };
 
-    assert_has(&report(0), "the slow request is the first of its operation in its process");
-    assert!(!report(1).contains("the first of"));
+    expect!["note: the slow request is the first of its operation in its process, within this input; a cold start looks like that"].assert_eq(&passage_with(&report(0), "first"));
+    assert!(!report(1).contains("first"));
 }
 
 #[test]
@@ -164,8 +172,12 @@ fn time_before_the_first_poll_is_a_wait_for_a_worker() {
         spans.set(task, "tags", tags);
     }
 
-    assert_has(&spans.report(), "farm thresh (wait for a worker thread)");
-    assert_has(&spans.save().stdout(&["explain", "in.json"]), "waiting for a worker thread");
+    expect![[r#"
+        96% 100% 24.8 ms farm thresh
+        outliers: farm thresh (wait for a worker thread) takes 198 ms in 10 of 100 calls, 5.00 ms in the"#]].assert_eq(&rows_with(&spans.printed(), "farm thresh"));
+    expect![[r#"
+        self time: farm thresh has 248 ms of self time (>99%), waiting for a worker thread
+        help: all worker threads were busy: look for tasks that block or compute (tokio-console), and check"#]].assert_eq(&rows_with(&spans.save().stdout(&["explain", "in.json"]), "worker"));
 }
 
 /// Returns a request of 50 ms whose producer span takes 80 ms, after which its message waits for 25 ms.
@@ -183,8 +195,9 @@ fn late_message() -> Spans {
 #[test]
 fn a_queue_wait_after_the_response_is_no_part_of_the_request() {
     let spans = late_message();
-    assert_eq!(spans.save().json(&["slow", "in.json"])["budgets"][0]["time_ns"], 50_000_000);
-    assert_has(&spans.report(), "25.0 ms after the response: truck deliver, queue wait");
+    assert_eq!(spans.json()["budgets"][0]["time_ns"], 50_000_000);
+    expect!["0% 25.0 ms after the response: truck deliver, queue wait"]
+        .assert_eq(&passage_with(&spans.printed(), "25.0 ms"));
 }
 
 #[test]
@@ -211,8 +224,9 @@ fn transit_time_is_a_row_and_no_finding() {
         spans.add(None, "GET /health", number * 9_000, 2);
     }
 
-    let report = spans.report();
-    assert_has(&report, "98% 100% 327 ms farm shear, in transit to barn");
+    let report = spans.printed();
+    expect!["98% 100% 327 ms farm shear, in transit to barn (GET /wool)"]
+        .assert_eq(&rows_with(&report, "327 ms"));
     assert!(!report.contains("transit time:"), "{report}");
 }
 

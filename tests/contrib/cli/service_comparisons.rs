@@ -1,8 +1,10 @@
 //! The tables on services lead with what was slow or failed, and a comparison has like on both sides.
 
+use expect_test::expect;
 use serde_json::{Value, json};
 
 use crate::plain_facts::{Spans, assert_has};
+use crate::text::passage_with;
 
 /// Adds a request with one step that takes `ms`. Returns the step.
 fn request(spans: &mut Spans, start_ms: u64, ms: u64) -> usize {
@@ -11,7 +13,7 @@ fn request(spans: &mut Spans, start_ms: u64, ms: u64) -> usize {
 }
 
 fn findings(spans: &Spans) -> Vec<Value> {
-    spans.save().json(&["slow", "in.json"])["findings"].as_array().unwrap().clone()
+    spans.json()["findings"].as_array().unwrap().clone()
 }
 
 #[test]
@@ -38,7 +40,9 @@ fn the_first_line_counts_requests_that_hide_a_failed_call() {
         }
     }
 
-    assert_has(&spans.report(), "0 failed 20 others with a failed call");
+    let report = spans.printed();
+    assert_has(&report, " 0 failed");
+    expect!["20 others with a failed call"].assert_eq(&passage_with(&report, "20 others"));
 }
 
 #[test]

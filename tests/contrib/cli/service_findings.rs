@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use expect_test::expect;
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
@@ -86,7 +87,8 @@ fn a_finding_on_self_time_is_plotted_as_self_time() {
     stdout_of_line(directory.path(), "slow in -o why.svg");
 
     let svg = fs::read_to_string(directory.path().join("why.svg")).unwrap();
-    assert!(svg.contains("self time of api authorize"), "{svg}");
+    let captions = svg.split(['<', '>']).filter(|text| text.contains("of api authorize"));
+    expect!["self time of api authorize"].assert_eq(&Vec::from_iter(captions).join("\n"));
     let medians: Vec<&str> =
         svg.split("×, p50 ").skip(1).map(|it| it.split('<').next().unwrap()).collect();
     assert!(medians.ends_with(&["249 µs", "60.2 ms"]), "{medians:?}");
@@ -131,7 +133,7 @@ fn a_call_that_only_the_slow_frames_of_a_profile_make_is_the_first_row() {
     }
 
     let text = stdout_of_line(input(&json!(events).to_string()).path(), "slow in");
-    let first_row = text.lines().skip_while(|line| !line.contains("where the time goes")).nth(1);
+    let first_row = text.lines().find(|line| line.contains('%'));
     assert!(
         first_row.is_some_and(|row| row.contains("100%") && row.ends_with("pathfind")),
         "{text}"

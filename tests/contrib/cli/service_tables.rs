@@ -1,8 +1,10 @@
 //! A report on services opens with its three tables, and has few findings.
 
+use expect_test::expect;
 use serde_json::{Value, json};
 
 use crate::sandbox::Sandbox;
+use crate::text::rows_with;
 
 const START_US: u64 = 1_780_000_000_000_000;
 
@@ -122,7 +124,9 @@ fn many_small_steps_of_one_service_are_named_together() {
         requests.add("ship", json!({}), &[step("crane", &name, 30), step("desk", "stamp", 5)]);
     }
 
-    assert_has(&first_screen(&requests.report(&[])), "all other steps, mostly of crane");
+    let screen = Vec::from_iter(requests.report(&[]).lines().take(25)).join("\n");
+    expect!["74% 26.5 ms all other steps, mostly of crane"]
+        .assert_eq(&rows_with(&screen, "of crane"));
 }
 
 #[test]

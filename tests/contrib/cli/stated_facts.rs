@@ -1,9 +1,11 @@
 //! A report on services states failed calls and warnings, and has one rule for "slow".
 
+use expect_test::expect;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::program::{json as json_of, stdout_of_line};
+use crate::text::{flat, passage_with};
 
 const START_NS: u64 = 1_790_000_000_000_000_000;
 
@@ -42,10 +44,13 @@ fn text(key: &str, value: &str) -> Value {
     json!({"key": key, "value": {"stringValue": value}})
 }
 
+fn printed(directory: &TempDir, options: &str) -> String {
+    stdout_of_line(directory, &format!("slow in.json {options}"))
+}
+
 /// Returns the report on one line.
 fn report(directory: &TempDir, options: &str) -> String {
-    let report = stdout_of_line(directory, &format!("slow in.json {options}"));
-    Vec::from_iter(report.split_whitespace()).join(" ")
+    flat(&printed(directory, options))
 }
 
 /// Returns 40 requests of 5 ms, of which some have a failed call.
@@ -67,8 +72,11 @@ fn a_handled_failure_is_stated_and_a_call_that_always_fails_is_a_finding() {
     assert!(some.contains(" 2 40 web load banner: no upstream in * ms"), "{some}");
     assert!(!some.contains("errors:"), "{some}");
 
-    let all = report(&with_failed_calls(|_| true), "");
-    assert!(all.contains("errors: web load banner: error rate 100%: no upstream in * ms"), "{all}");
+    let all = json_of(&with_failed_calls(|_| true), &["slow", "in.json"]);
+    let finding = &all["findings"][0];
+    assert_eq!([&finding["label"], &finding["component"]["operation"]], ["errors", "load banner"]);
+    assert_eq!(finding["error_rates"][1], 1.0);
+    assert!(finding["headline"].as_str().unwrap().ends_with("no upstream in * ms"), "{finding:#}");
 }
 
 #[test]
@@ -102,11 +110,12 @@ fn the_rule_gives_the_count_of_slow_requests_however_few_there_are() {
     }
 
     // The medians are 30 ms and 2 ms.
-    let report = report(&spans.save(), "--verbose");
-    assert!(
-        report.contains(" 2 slow ") && report.contains("over 3 times the median of its kind."),
-        "{report}"
-    );
+    let text = printed(&spans.save(), "--verbose");
+    expect!["Slow means over 3 times the median of its kind. These lost 52.0 ms in all."]
+        .assert_eq(&passage_with(&text, "median"));
+
+    let report = flat(&text);
+    assert!(report.contains(" 2 slow "), "{report}");
     assert!(
         report.contains("90.0 ms web signup") && report.contains("6.00 ms web login"),
         "{report}"
@@ -126,9 +135,9 @@ fn a_store_with_a_lasting_fault_names_the_limit_that_it_applied() {
     .unwrap();
 
     // Each of the 20 reads takes 60 ms, so none shows what is normal.
-    let report = report(&directory, "");
+    let report = printed(&directory, "");
     assert!(report.contains(" 20 slow "), "{report}");
-    assert!(report.contains("Slow means 1.00 ms or more for quorum reads;"), "{report}");
+    expect!["Slow means 1.00 ms or more for quorum reads; otherwise over 3 times the median of its kind outside"].assert_eq(&passage_with(&report, "1.00 ms"));
 }
 
 #[test]
@@ -141,15 +150,11 @@ fn a_finding_moves_no_limit_and_its_requests_are_exported() {
     }
     let directory = spans.save();
 
-    let report = report(&directory, "");
-    assert!(
-        report.contains(" 0 slow ") && report.contains("60 requests that a finding delays"),
-        "{report}"
-    );
-    assert!(
-        report.contains("regression: ") && report.contains(" 60 requests, 100% of the lost time"),
-        "{report}"
-    );
+    let report = json_of(&directory, &["slow", "in.json"]);
+    assert_eq!([&report["slow"], &report["budgets"][0]["delayed"]], [0, 60]);
+    assert_eq!(report["findings"][0]["label"], "regression");
+    let row = &report["causes"][0]["rows"][0];
+    assert_eq!([&row["finding"], &row["requests"], &row["percent"]], [0, 60, 100]);
 
     stdout_of_line(&directory, "convert in.json --slow -o slow.otlp.json");
     let exported = std::fs::read_to_string(directory.path().join("slow.otlp.json")).unwrap();

@@ -2,6 +2,7 @@
 //!
 //! The plans were written for this test after the formats of versions 4 to 8, and their rows computed by hand.
 
+use raftlens_tracer::internal::results::statement::StatementTimes;
 use serde_json::Value;
 
 use crate::program;
@@ -190,7 +191,9 @@ fn parallel_requests_and_operators_are_scaled() {
         run("explain", &input, &[]),
         run("draw", &input, &["-o", "map.svg"]),
     ] {
-        assert!(output.contains("Requests ran in parallel"), "{output}");
+        // A picture wraps the note after its first sentence at the earliest.
+        let opening = StatementTimes::SCALED.split([',', '.', ';', ':']).next().unwrap();
+        assert!(output.contains(opening), "{output}");
     }
 }
 

@@ -13,6 +13,7 @@ use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
+use expect_test::expect;
 use raftlens_tracer::format::Format;
 use raftlens_tracer::internal::format;
 
@@ -113,7 +114,7 @@ fn a_full_disk_refuses_for_now_and_spoils_no_line() {
     limited.current_dir(folder.path()).env("TMPDIR", folder.path());
     // The shell's unit is 512 or 1024 bytes. Exceeding the limit raises SIGXFSZ.
     let script = "ulimit -f 16; exec \"$0\" \"$@\"";
-    limited.args(["-c", script, crate::program::PATH]);
+    limited.args(["-c", script, program::PATH]);
     let mut recorder = Recorder::start_by(limited, &[]);
     assert_eq!(post(recorder.http, 1, 5), Some(200));
     assert_eq!(post(recorder.http, 1_000, 500), Some(503));
@@ -122,7 +123,10 @@ fn a_full_disk_refuses_for_now_and_spoils_no_line() {
     let (counts, words) = recorder.end_with(1);
     assert_eq!(ids(&read(&folder.path().join("out.otlp.jsonl"))), (1..=10).collect());
     assert_eq!(counts["refused"], serde_json::json!({ "not_written": 1 }));
-    assert!(words.contains("could not be written"), "{words}");
+    // The fault ends with the error text of the OS.
+    let fault = counts["last_fault"].as_str().unwrap();
+    expect!["the file could not be written"].assert_eq(fault.split_once(": ").unwrap().0);
+    assert!(words.contains(fault), "{words}");
 }
 
 #[test]
@@ -168,8 +172,10 @@ fn a_file_that_is_removed_meanwhile_is_begun_anew() {
     assert_eq!(post(recorder.http, 2, 1), Some(200));
     assert_eq!(ids(&read(&part)), [2].into());
     recorder.signal("-INT");
-    let (_, words) = recorder.end_with(1);
-    assert!(words.contains("was moved or deleted"), "{words}");
+    let (counts, words) = recorder.end_with(1);
+    let fault = counts["last_fault"].as_str().unwrap();
+    expect!["the output file was moved or deleted; a new one was started"].assert_eq(fault);
+    assert!(words.contains(fault), "{words}");
     assert_eq!(ids(&read(&folder.path().join("out.otlp.jsonl"))), [2].into());
 }
 

@@ -6,6 +6,7 @@ mod trace_ql;
 
 use std::time::UNIX_EPOCH;
 
+use serde_json::{Value, json};
 use server::{Behaviour, serve, serve_with};
 use trace_ql::Span;
 
@@ -52,6 +53,10 @@ fn raftlens(arguments: &[&str]) -> [String; 2] {
     both
 }
 
+fn slow_json(input: &str) -> Value {
+    program::json(".", &["slow", input])
+}
+
 #[track_caller]
 fn assert_says(reported: &[String; 2], expected: &str) {
     // Reports wrap long lines, and indent the rest.
@@ -86,11 +91,13 @@ fn reasons_have_the_counts_of_all_requests_long_test() {
 #[test]
 fn a_service_selects_the_requests_and_a_least_duration_the_slow_ones() {
     let input = serve(office(4_000), None);
-    let reported =
-        raftlens(&["slow", &format!("{input}?service=halls&minDuration=300ms"), "--verbose"]);
-    assert_says(&reported, "hall=opera in 200 of 200 slow requests, 0 of 2800 others");
-    assert_says(&reported, "     300 ms  ");
-    assert_says(&reported, " 200/3000 ");
+    let report = slow_json(&format!("{input}?service=halls&minDuration=300ms"));
+
+    assert_eq!(report["reasons"][0]["what"], "hall=opera", "{report:#}");
+    let counts = json!({"slow_with": 200, "slow": 200, "others_with": 0, "others": 2_800});
+    assert_eq!(report["findings"][0]["counts"], counts);
+    let limit = &report["limits"][0];
+    assert_eq!([&limit["limit_ns"], &limit["slow"], &limit["requests"]], [300_000_000, 200, 3_000]);
 }
 
 #[test]
@@ -104,10 +111,19 @@ fn failures_and_rare_operations_are_counted() {
         trace.truncate(1);
         trace[0].extend([("name", format!("GET /{at}").into()), ("duration", 900_000.into())]);
     }
-    let reported = raftlens(&["slow", &serve(traces, None)]);
-    assert_says(&reported, "errors: films GET /seats: error rate 100%\n  1000 requests");
-    assert_says(&reported, "4000 requests");
-    assert_says(&reported, "   204 slow");
+    let report = slow_json(&serve(traces, None));
+    assert_eq!([&report["requests"], &report["slow"]], [4_000, 204]);
+
+    let findings = report["findings"].as_array().unwrap();
+    let errors = findings.iter().find(|finding| finding["label"] == "errors").unwrap();
+    let component = &errors["component"];
+    assert_eq!([&component["service"], &component["operation"]], ["films", "GET /seats"]);
+    assert_eq!(errors["error_rates"][1], 1.0);
+
+    let index = findings.iter().position(|finding| finding == errors).unwrap();
+    let rows = report["causes"][0]["rows"].as_array().unwrap();
+    let row = rows.iter().find(|row| row["finding"] == index);
+    assert_eq!(row.map(|row| &row["requests"]), Some(&json!(1_000)), "{errors:#} {rows:#?}");
 }
 
 #[test]
@@ -164,7 +180,7 @@ fn a_gap_in_the_metrics_is_named_and_the_whole_range_is_sampled() {
     {
         let output = raftlens(&["slow", "--json", &format!("{input}?limit=400")]);
         assert_says(&output, gap);
-        let found: serde_json::Value = serde_json::from_str(&output[0]).unwrap();
+        let found: Value = serde_json::from_str(&output[0]).unwrap();
         assert!(found["slow"].as_u64().unwrap() >= 10, "{found:#}");
         assert!(!output[1].contains("over all"), "{}", output[1]);
     }

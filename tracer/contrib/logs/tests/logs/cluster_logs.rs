@@ -5,6 +5,7 @@
 
 use std::ops::Range;
 
+use expect_test::{Expect, expect};
 use raftlens_analysis::Options;
 use raftlens_analysis::internal::analysis::pipeline::Pipeline;
 use raftlens_analysis::internal::detect::totals::Totals;
@@ -50,6 +51,14 @@ fn report(files: &Files) -> LogReport {
 fn headlines(report: &LogReport) -> Vec<String> {
     let diagnoses = report.findings.iter().map(|finding| &finding.diagnosis);
     diagnoses.map(|found| format!("{}: {}", found.cause.as_str(), found.summary)).collect()
+}
+
+/// Returns the cause of each finding, and the members at fault.
+fn blamed(report: &LogReport) -> Vec<String> {
+    let diagnoses = report.findings.iter().map(|finding| &finding.diagnosis);
+    diagnoses
+        .map(|found| format!("{}: {}", found.cause.as_str(), found.members.join(", ")))
+        .collect()
 }
 
 fn time(seconds: f64) -> String {
@@ -165,7 +174,7 @@ fn the_silence_of_a_follower_is_stated_without_a_cause() {
     ];
     for leader in [&lines[..4], &lines] {
         let found = headlines(&report(&cluster([leader, &[], &[]])));
-        assert_eq!(found, ["unknown: b did not respond for 22.0 s"]);
+        expect!["unknown: b did not respond for 22.0 s"].assert_eq(&found.join("\n"));
     }
 }
 
@@ -180,32 +189,31 @@ fn a_follower_has_one_name_and_its_own_log_gives_the_cause() {
         silent[0],
     ];
     for (leader, follower, expected) in [
-        (closed, None, "quorum_voter: b went down"),
-        (silent, Some(106.0), "quorum_network: b was partitioned"),
-        (silent, Some(113.0), "runtime_stall: b stalled"),
+        (closed, None, "quorum_voter: b"),
+        (silent, Some(106.0), "quorum_network: b"),
+        (silent, Some(113.0), "runtime_stall: b"),
     ] {
         let follower = follower.map(|at| (at, TIMEOUT));
-        let found = headlines(&report(&cluster([&leader, follower.as_slice(), &[]])));
-        assert!(found.len() == 1 && found[0].starts_with(expected), "{found:?}");
+        assert_eq!(blamed(&report(&cluster([&leader, follower.as_slice(), &[]]))), [expected]);
     }
 }
 
 #[test]
 fn timers_separate_a_slow_disk_from_a_slow_link() {
     for (samples, means_ms, expected) in [
-        (50, [120, 3], Some("disk_sync: slow disk on a")),
+        (50, [120, 3], expect!["disk_sync: slow disk on a"]),
         (
             50,
             [2, 140],
-            Some(
-                "quorum_network: network delay on the links of a and b: heartbeat 2.00 ms -> 140 ms",
-            ),
+            expect![
+                "quorum_network: network delay on the links of a and b: heartbeat 2.00 ms -> 140 ms"
+            ],
         ),
-        (50, [30, 20], None),
-        (2, [900, 900], None),
+        (50, [30, 20], expect![""]),
+        (2, [900, 900], expect![""]),
     ] {
         let found = headlines(&report(&with_metrics(cluster([&[]; 3]), samples, means_ms)));
-        assert_eq!(found, expected.as_slice());
+        expected.assert_eq(&found.join("\n"));
     }
 }
 
@@ -278,11 +286,7 @@ fn json_logs_give_the_same_findings() {
         ),
     ];
     let report = report(&vec![("x.log", leader.concat()), ("y.log", follower.concat())]);
-    assert!(
-        headlines(&report)[0].starts_with("quorum_voter: y went down"),
-        "{:?}",
-        headlines(&report)
-    );
+    assert_eq!(blamed(&report)[0], "quorum_voter: y");
     assert!(
         report.warnings[0].is_error && report.warnings[0].template.ends_with("disk is on fire")
     );
@@ -291,34 +295,43 @@ fn json_logs_give_the_same_findings() {
 #[test]
 fn a_member_that_cannot_catch_up_is_named() {
     let installed = "Installed remote snapshot";
-    let cases: [(Lines<'_>, Option<&str>); 7] = [
+    let cases: [(Lines<'_>, Expect); 7] = [
         (
             &[(1.0, r#"failed to send snapshot to: peer="{Voter west 10.0.0.2:8201}" error=EOF"#)],
-            Some("snapshot_install: west cannot catch up: s failed once"),
+            expect!["snapshot_install: west cannot catch up: s failed once to send it a snapshot"],
         ),
         (
             &[(1.0, "raft: InstallSnapshot to {Voter 10.0.0.2:8300 10.0.0.2:8300} rejected")],
-            Some("snapshot_install: 10.0.0.2:8300 cannot catch up"),
+            expect![
+                "snapshot_install: 10.0.0.2:8300 cannot catch up: it rejected a snapshot from s once"
+            ],
         ),
         (
             &[(1.0, installed), (90.0, installed), (200.0, installed)],
-            Some("snapshot_install: s cannot catch up: it installed 3"),
+            expect!["snapshot_install: s cannot catch up: it installed 3 snapshots in 199 s"],
         ),
-        (&[(1.0, r#"failed to get log: index=4 error="log not found""#), (9.0, installed)], None),
+        (
+            &[(1.0, r#"failed to get log: index=4 error="log not found""#), (9.0, installed)],
+            expect![""],
+        ),
         (
             &[(1.0, "timeout waiting for Raft index required by eval: index=77 timeout=5s")],
-            Some("apply_lag_replica: s is behind: it had not applied index 77"),
+            expect![
+                "apply_lag_replica: s is behind: it had not applied index 77, and waiting timed out once"
+            ],
         ),
         (
             &[(1.0, "compacting logs: from=1 to=9"), (41.0, "snapshot complete up to: index=9")],
-            Some("compaction: s took 40.0 s"),
+            expect!["compaction: s took 40.0 s to delete old Raft log entries after a snapshot"],
         ),
-        (&[(1.0, "compacting logs: from=1 to=9"), (2.0, "snapshot complete up to: index=9")], None),
+        (
+            &[(1.0, "compacting logs: from=1 to=9"), (2.0, "snapshot complete up to: index=9")],
+            expect![""],
+        ),
     ];
     for (lines, expected) in cases {
         let found = headlines(&report(&vec![("s.log", log(lines))]));
-        assert_eq!(found.len(), usize::from(expected.is_some()), "{found:?}");
-        assert!(expected.is_none_or(|start| found[0].starts_with(start)), "{found:?}");
+        expected.assert_eq(&found.join("\n"));
     }
 }
 
@@ -342,19 +355,21 @@ fn the_logs_of_the_rust_libraries_are_read() {
         (
             [4, 5, 6, 7].map(campaign).concat(),
             "raft-rs",
-            Some("no_leader: node 3 has no leader: it started 4 elections in 6.00 s and won none"),
+            expect![
+                "no_leader: node 3 has no leader: it started 4 elections in 6.00 s and won none"
+            ],
         ),
-        (campaign(1) + &won, "raft-rs", None),
+        (campaign(1) + &won, "raft-rs", expect![""]),
         (
             timeouts.concat(),
             "openraft",
-            Some("quorum_slow: node 2 did not respond to AppendEntries within 50.0 ms, 3 times"),
+            expect!["quorum_slow: node 2 did not respond to AppendEntries within 50.0 ms, 3 times"],
         ),
-        (timeouts[0].clone(), "openraft", None),
+        (timeouts[0].clone(), "openraft", expect![""]),
     ] {
         let report = report(&vec![("kv.log", text)]);
         assert_eq!(report.nodes.keys().map(|name| &**name).collect::<Vec<_>>(), [store]);
-        assert_eq!(headlines(&report), expected.as_slice());
+        expected.assert_eq(&headlines(&report).join("\n"));
     }
     let with_spans =
         timeouts.concat() + &line(4.0, "INFO get: kv: close time.busy=1.00ms time.idle=2.00ms");
@@ -406,7 +421,7 @@ fn etcd_spans_and_log_lines_of_one_request_count_once() {
         None,
     );
     let report = report_of(&explained);
-    assert_eq!(headlines(&report)[0], "disk_sync: slow disk on m1");
+    assert_eq!(blamed(&report)[0], "disk_sync: m1");
     assert!(headlines(&report)[1].starts_with("leader_change"));
     assert_eq!((explained.reads.count(), report.failed, report.traced.count()), (2, 1, 4));
     assert_eq!(explained.paths.reasons().requests, 0);
@@ -419,9 +434,9 @@ fn a_period_selects_requests_and_keeps_the_evidence() {
     let files = vec![("m1.log", lines.concat())];
     let found = |period| {
         let explained = explain_with(&files, None, Some(period));
-        (explained.reads.count(), headlines(&report_of(&explained)))
+        (explained.reads.count(), blamed(&report_of(&explained)))
     };
-    assert_eq!(found(0..9), (1, vec!["disk_sync: slow disk on m1".to_owned()]));
+    assert_eq!(found(0..9), (1, vec!["disk_sync: m1".to_owned()]));
     assert_eq!(found(20..60).0, 1);
     assert_eq!(found(60..70), (0, vec![]));
 }
@@ -433,7 +448,7 @@ fn talos_prefixes_name_the_members() {
         slow_read(10.0),
         etcd(10.0, "slow fdatasync", json!({"took": "1.2s"}))
     );
-    assert_eq!(headlines(&report(&vec![("all.log", text)])), ["disk_sync: slow disk on cp-3"]);
+    assert_eq!(blamed(&report(&vec![("all.log", text)])), ["disk_sync: cp-3"]);
 }
 
 #[test]
@@ -453,8 +468,8 @@ fn a_nats_server_that_starts_after_the_election_is_no_finding() {
     let start = line("01.0", "[INF] Starting nats-server") + &line("01.2", warning);
     let elected = line("01.3", "[INF] Self is new JetStream cluster metadata leader");
     let findings = |late: String| {
-        headlines(&report(&vec![("n1.log", start.clone() + &elected), ("n2.log", late)]))
+        blamed(&report(&vec![("n1.log", start.clone() + &elected), ("n2.log", late)]))
     };
     assert_eq!(findings(start.clone()), [""; 0]);
-    assert_eq!(findings(start.clone() + &line("41.0", warning)), ["no_leader: n2 had no leader"]);
+    assert_eq!(findings(start.clone() + &line("41.0", warning)), ["no_leader: n2"]);
 }

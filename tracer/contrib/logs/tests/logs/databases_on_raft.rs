@@ -2,7 +2,9 @@
 //!
 //! The lines were written for this test after the sources of these programs; none of them ran.
 
-use super::kubernetes_logs::{assert_reported, explain};
+use expect_test::expect;
+
+use super::kubernetes_logs::{checked_headlines, explain};
 
 /// A log, its top cause, and the text that the finding must contain.
 const CASES: &[(&str, &str, &[&str])] = &[
@@ -11,7 +13,7 @@ const CASES: &[(&str, &str, &[&str])] = &[
 Apr 02 08:00:09 edge k3s[21]: time="2024-04-02T08:00:09Z" level=info msg="Slow SQL (started: 2024-04-02 08:00:05.0 +0000 UTC m=+9.9) (total time: 4.0s):  SELECT * FROM ( SELECT MAX(rkv.id) AS id FROM kine AS rkv) : [[/registry/pods/% false]]"
 "#,
         "engine",
-        &["edge waited for a query", "iostat"],
+        &["iostat"],
     ),
     (
         r#"time="2024-04-02T08:00:01Z" level=error msg="Compact failed: failed to record compact revision: sql: transaction has already been committed or rolled back"
@@ -38,7 +40,7 @@ W240402 08:00:06.000000 77 kv/kvserver/liveness/liveness.go:753 ⋮ [n1,liveness
         "W190402 08:00:00.000000 288 storage/replica_write.go:199  [n2,s2,r27/2:/Table/51] have been waiting 60.38s for proposing command Put [/Table/51].
 ",
         "no_leader",
-        &["a quorum of the replicas of some ranges", "cockroach node status"],
+        &["cockroach node status"],
     ),
     (
         "W0402 08:00:00.115000 24926 log.cc:679] Time spent Fsync log took a long time: real 2.115s\tuser 0.000s\tsys 0.000s
@@ -53,7 +55,7 @@ W0402 08:00:01.000000 25111 long_operation_tracker.cc:142] Write took a long tim
 W0402 08:00:01.000000 25111 long_operation_tracker.cc:142] Read took a long time: 4.498s
 ",
         "engine",
-        &["waited for a read", "EXPLAIN"],
+        &["EXPLAIN"],
     ),
     (
         "2024-04-02T08:00:00.100Z [WARN]  nomad.raft: failed to contact: server-id=n2 time=512ms
@@ -61,7 +63,7 @@ W0402 08:00:01.000000 25111 long_operation_tracker.cc:142] Read took a long time
 2024-04-02T08:00:00.101Z [WARN]  nomad.raft: failed to contact quorum of nodes, stepping down
 ",
         "no_leader",
-        &["lost contact with a quorum and stepped down"],
+        &[],
     ),
     // TiDB before 3.0.
     (
@@ -118,7 +120,7 @@ storage/node_liveness.go:501
         "[7] 2025/06/24 08:00:57.837519 [WRN] Internal subscription on \"$JS.API.STREAM.INFO.tills\" took too long: 7.67s
 ",
         "unknown",
-        &["slow to process it", "CPU usage"],
+        &["CPU usage"],
     ),
     (
         "[1] 2021/08/24 08:00:01.607999 [WRN] JetStream cluster stream 'A > tills' has NO quorum, stalled.
@@ -143,7 +145,7 @@ storage/node_liveness.go:501
         "I240402 08:00:01.000000 434 kv/kvserver/replica_circuit_breaker.go:149 ⋮ [n3,s3,r2/2:‹/System›] 76  breaker: now tripped with error: replica unavailable: (n3,s3):2 unable to serve request to r2:‹/System› [(n1,s1):1, (n3,s3):2, (n2,s2):3]: lost quorum (down: (n1,s1):1,(n2,s2):3); closed timestamp: 1712044801.0,0
 ",
         "no_leader",
-        &["a quorum of the replicas of some ranges", "(n1,s1):1,(n2,s2):3"],
+        &["(n1,s1):1,(n2,s2):3"],
     ),
     (
         "[7] 2024/04/02 08:00:01.000000 [WRN] Healthcheck failed: \"JetStream is not current with the meta leader\"
@@ -167,13 +169,37 @@ storage/node_liveness.go:501
         "2024/04/02 08:00:01 [WARN] memberlist: Was able to connect to till-2 but other probes failed, network may be misconfigured
 ",
         "unknown",
-        &["got no response from till-2"],
+        &[],
     ),
 ];
 
 #[test]
 fn the_root_cause_is_reported_with_advice() {
-    assert_reported(CASES);
+    expect![[r#"
+        edge waited for a query of its SQL database, and the log does not show why
+        compaction failed on kine, so queries scan more and more old revisions
+        kine waited for a query of its SQL database, and the log does not show why
+        CockroachDB waited for a write to commit, and the log does not show why
+        CockroachDB could not reach a quorum of the replicas of some ranges
+        slow disk on YugabyteDB or Kudu
+        YugabyteDB or Kudu waited for a read, and the log does not show why
+        the leader, hashicorp/raft, lost contact with a quorum and stepped down
+        store_id:4 was overloaded and rejected requests from TiDB
+        TiDB waited for timestamps from PD
+        hashicorp/raft got no response from 10.0.0.24:8300, 10.0.0.27:8300
+        CockroachDB waited for a write to commit, and the log does not show why
+        write stall on CockroachDB: its storage engine could not keep up
+        CockroachDB waited for a write to commit, and the log does not show why
+        NATS was slow to process it, and the log does not show why
+        NATS is out of space
+        NATS lagged behind the leader and had to catch up
+        hashicorp/raft timed out enqueuing writes
+        CockroachDB could not reach a quorum of the replicas of some ranges
+        NATS lagged behind the leader and had to catch up
+        TiDB could not reach a quorum of the replicas of some ranges
+        a peer was overloaded and rejected requests from TiDB
+        hashicorp/raft got no response from till-2"#]]
+    .assert_eq(&checked_headlines(CASES));
 }
 
 #[test]

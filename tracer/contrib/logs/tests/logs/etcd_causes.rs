@@ -8,8 +8,10 @@ use std::fs;
 use std::ops::Range;
 use std::path::Path;
 
+use expect_test::expect;
 use raftlens_analysis::internal::analysis::pipeline::Pipeline;
 use raftlens_analysis::internal::detect::totals::Totals;
+use raftlens_analysis::internal::results::logs::DiagnosisKind;
 use raftlens_analysis::{Cause, Options};
 use raftlens_formats::internal::format;
 use raftlens_logs::readers::name_file;
@@ -124,15 +126,15 @@ fn a_partitioned_member_is_reported_with_the_duration() {
     let groups = explained.writes.groups();
     let groups = if groups.is_empty() { explained.reads.groups() } else { groups };
     let sentence = &groups[0].1.slowest[0].verdict.headline;
-    assert!(sentence.contains("was partitioned for"), "{sentence}");
-    assert!(sentence.contains("6.20 s"), "{sentence}");
+    expect!["alone-for-a-while was partitioned for 6.20 s, while the others kept their leader"]
+        .assert_eq(sentence);
 }
 
 #[test]
 fn a_single_warning_gives_the_key_count() {
     let explained = explain("large-range.log");
     let sentence = &explained.reads.groups()[0].1.slowest[0].verdict.headline;
-    assert_eq!(sentence, "large range read: 41201 keys, 401.2 MB");
+    expect!["large range read: 41201 keys, 401.2 MB"].assert_eq(sentence);
 }
 
 #[test]
@@ -276,7 +278,7 @@ fn a_restarted_single_member_has_no_new_voter() {
     assert_eq!(cause(&explained), Some("quorum_slow"));
 
     let diagnosis = Logs::of(&explained.writes.logs).diagnosis(Cause::QuorumSlow).unwrap();
-    assert!(diagnosis.summary.ends_with("the log does not show why"), "{}", diagnosis.summary);
+    assert_eq!(diagnosis.kind, DiagnosisKind::NotShown, "{}", diagnosis.summary);
 }
 
 #[test]

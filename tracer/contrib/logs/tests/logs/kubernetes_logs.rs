@@ -2,6 +2,7 @@
 //!
 //! The lines were written for this test after the sources of `k8s.io/apiserver` and `k8s.io/client-go`.
 
+use expect_test::expect;
 use raftlens_analysis::Options;
 use raftlens_analysis::internal::analysis::pipeline::Pipeline;
 use raftlens_analysis::internal::detect::totals::Totals;
@@ -53,19 +54,19 @@ Trace[23]:   ---"About to decrypt data using DEK" 611ms (08:00:05.111)]
 Trace[23]: [136.0s] [136.0s] END
 "#,
         "unknown",
-        &["the API server was slow"],
+        &[],
     ),
     (
         r#"2024-04-02 08:00:28,201 ERROR: Request to server http://192.0.2.7:2379 failed: MaxRetryError('HTTPConnectionPool(host=192.0.2.7, port=2379): Read timed out.')
 "#,
         "quorum_slow",
-        &["a request on", "http://192.0.2.7:2379"],
+        &["http://192.0.2.7:2379"],
     ),
     (
         r#"W0402 08:00:31.000100       1 dispatcher.go:181] Failed calling webhook, failing closed till.shop.svc: failed calling webhook "till.shop.svc": Post https://till.shop.svc:443/mutate?timeout=30s: context deadline exceeded
 "#,
         "admission",
-        &["webhook till.shop.svc failed or timed out"],
+        &["webhook till.shop.svc"],
     ),
     // An immediate rejection is not slow, but is still a finding.
     (
@@ -73,7 +74,7 @@ Trace[23]: [136.0s] [136.0s] END
 I0402 08:00:05.000200      18 wrap.go:42] GET /api/v1/pods?limit=500: (2.1ms) 200 [[kubelet/v1.11.19] 192.0.2.11:52472]
 ",
         "store_busy",
-        &["was overloaded and rejected requests", "apiserver_flowcontrol"],
+        &["apiserver_flowcontrol"],
     ),
     (
         r#"I0402 08:00:05.000100      18 httplog.go:132] "HTTP" verb="GET" URI="/api/v1/pods" latency="310.2µs" userAgent="lister/v0" audit-ID="7" srcIP="192.0.2.10:5" resp=429
@@ -104,7 +105,7 @@ Trace[32]: [44.001s] [44.001s] END
 E0402 08:00:09.897957       1 wrap.go:54] timeout or abort while handling: method=GET URI="/apis/tills.example.com/v1beta1" audit-ID="0b"
 "#,
         "extension_api",
-        &["API server for v1beta1.tills.example.com", "kubectl get apiservices"],
+        &["v1beta1.tills.example.com", "kubectl get apiservices"],
     ),
     // k3s on SQLite: the requests did not wait for etcd.
     (
@@ -113,32 +114,32 @@ Apr 02 08:00:06 edge k3s[17]: Trace[41]: [5.0s] [5.0s] END
 Apr 02 08:00:06 edge k3s[17]: E0402 08:00:06.000900      17 status.go:71] apiserver received an error that is not an metav1.Status: sqlite3.Error{Code:5, ExtendedCode:5, err:"database is locked"}
 "#,
         "lock_wait",
-        &["blocked by a lock", "/var/lib/rancher/k3s/server/db"],
+        &["/var/lib/rancher/k3s/server/db"],
     ),
     (
         "I0402 08:00:47.163545       1 leaderelection.go:287] failed to renew lease kube-system/kube-scheduler: failed to tryAcquireOrRenew context deadline exceeded
 F0402 08:00:47.164039       1 server.go:264] leaderelection lost
 ",
         "quorum_slow",
-        &["could not renew its lease in time", "etcd"],
+        &["etcd"],
     ),
     (
         r#"E0402 08:00:07.000000       1 status.go:71] apiserver received an error that is not an metav1.Status: &status.statusError{Code:14, Message:"etcdserver: request timed out"}
 "#,
         "quorum_slow",
-        &["a request on"],
+        &[],
     ),
     (
         r#"E0402 08:00:07.000000       1 controller.go:187] failed to update lease, error: etcdserver: mvcc: database space exceeded
 "#,
         "out_of_space",
-        &["is out of space", "etcdctl defrag"],
+        &["etcdctl defrag"],
     ),
     (
         r#"W0402 08:00:02.000000       1 clientconn.go:1223] grpc: addrConn.createTransport failed to connect to {https://127.0.0.1:2379  <nil> 0 <nil>}. Err :connection error: desc = "transport: Error while dialing dial tcp 127.0.0.1:2379: connect: connection refused". Reconnecting...
 "#,
         "store_unreachable",
-        &["its data store at 127.0.0.1", "crictl"],
+        &["127.0.0.1", "crictl"],
     ),
     // The unreachable server is not etcd.
     (
@@ -146,7 +147,7 @@ F0402 08:00:47.164039       1 server.go:264] leaderelection lost
 E0402 08:00:07.000000       1 status.go:71] apiserver received an error that is not an metav1.Status: &status.statusError{Code:14, Message:"etcdserver: request timed out"}
 "#,
         "quorum_slow",
-        &["a request on"],
+        &[],
     ),
     (
         r#"W0402 08:00:02.000000       1 logging.go:59] [core] [Channel #3 SubChannel #4] grpc: addrConn.createTransport failed to connect to {
@@ -154,14 +155,14 @@ E0402 08:00:07.000000       1 status.go:71] apiserver received an error that is 
 }. Err: connection error: desc = "transport: authentication handshake failed: x509: certificate has expired or is not yet valid: current time 2024-04-02T08:00:02Z is after 2024-04-01T00:00:00Z"
 "#,
         "certificate",
-        &["TLS certificate verification failed", "kubeadm certs"],
+        &["kubeadm certs"],
     ),
     // Only the error field has the cause.
     (
         r#"{"level":"warn","ts":"2024-04-02T08:00:02Z","msg":"retrying of unary invoker failed","error":"rpc error: code = ResourceExhausted desc = etcdserver: mvcc: database space exceeded"}
 "#,
         "out_of_space",
-        &["is out of space"],
+        &[],
     ),
 ];
 
@@ -174,11 +175,33 @@ pub(super) fn explain(log: &str) -> Totals {
 
 #[test]
 fn the_wait_is_reported_with_advice() {
-    assert_reported(CASES);
+    expect![[r#"
+        slow admission webhook till.shop.svc
+        slow admission webhook validate.rules.svc
+        slow admission
+        the API server was slow, and the log does not show why
+        a request on kube-apiserver timed out once
+        admission webhook till.shop.svc failed or timed out
+        kube-apiserver was overloaded and rejected requests
+        kube-apiserver was overloaded and rejected requests
+        Kubernetes client was throttled by its own client-side rate limit
+        large response: 304 MB to serialize and send
+        the availability check of the extension API server for v1beta1.tills.example.com failed
+        requests were blocked by a lock of another transaction
+        Kubernetes client could not renew its lease in time
+        a request on kube-apiserver timed out once
+        kube-apiserver is out of space
+        kube-apiserver could not connect to its data store at 127.0.0.1
+        a request on kube-apiserver timed out once
+        TLS certificate verification failed between kube-apiserver and its backend (usually etcd)
+        kube-apiserver is out of space"#]]
+    .assert_eq(&checked_headlines(CASES));
 }
 
 /// Checks that each log gives its cause, in a report that has the given parts.
-pub(super) fn assert_reported(cases: &[(&str, &str, &[&str])]) {
+/// Returns the headlines, one on each line.
+pub(super) fn checked_headlines(cases: &[(&str, &str, &[&str])]) -> String {
+    let mut headlines = Vec::new();
     for (log, cause, parts) in cases {
         let explained = explain(log);
         let groups = [explained.reads.groups(), explained.writes.groups()].concat();
@@ -192,7 +215,9 @@ pub(super) fn assert_reported(cases: &[(&str, &str, &[&str])]) {
         for part in *parts {
             assert!(report_text.contains(part), "{part} is not in\n{report_text}");
         }
+        headlines.push(verdict.headline.clone());
     }
+    headlines.join("\n")
 }
 
 #[test]

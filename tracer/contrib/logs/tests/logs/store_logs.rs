@@ -9,6 +9,7 @@ use std::path::Path;
 use raftlens_analysis::Options;
 use raftlens_analysis::internal::analysis::pipeline::Pipeline;
 use raftlens_analysis::internal::detect::totals::Totals;
+use raftlens_analysis::internal::show::text::causes::NOT_LOGGED;
 use raftlens_formats::internal::format;
 use raftlens_logs::readers::name_file;
 use raftlens_logs::rules::cluster::Logs;
@@ -84,7 +85,7 @@ fn an_injected_fault_that_no_line_shows_gets_no_cause() {
     for directory in ["3.4-text-leader-stops", "3.4-json-network", "3.4-json-commit"] {
         let explained = explain(each(&logs(directory)));
         let verdict = &explained.reads.groups()[0].1.slowest[0].verdict;
-        assert!(verdict.headline.ends_with("the log does not show why"), "{}", verdict.headline);
+        assert!(verdict.headline.ends_with(NOT_LOGGED), "{}", verdict.headline);
         assert!(!verdict.evidence.join("\n").contains("possible: "), "{directory}");
     }
 }

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use raftlens_analysis::internal::results::causality::CauseTest;
 use raftlens_analysis::internal::show::document::{Document, DocumentOptions, PIPE_WIDTH, Style};
 use raftlens_analysis::internal::show::text::Text;
 use raftlens_analysis::{Analysis, Confidence, Moment, Options};
@@ -27,6 +28,12 @@ fn verbose(analysis: &Analysis) -> String {
     let mut document = Document::new(DocumentOptions { style, is_verbose: true });
     Text { analysis, is_by_digest: false, has_totals: false }.render(&mut document);
     document.to_string().split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// Returns the candidates that the first finding rejected, each with the test that it failed.
+fn rejected(analysis: &Analysis) -> Vec<(&str, CauseTest)> {
+    let incident = analysis.report().findings[0].store().measured.as_ref().unwrap();
+    incident.rejected.iter().map(|candidate| (candidate.label, candidate.test)).collect()
 }
 
 fn between(range_s: Range<u64>) -> Options {
@@ -58,11 +65,7 @@ fn a_routine_job_is_not_the_cause_of_an_incident_that_it_coincides_with() {
     let analysis = analyzed(&[&with_events(&[event(Fault::Unexplained, 2, 1_307..1_322)]).text()]);
 
     assert_eq!(kinds(&analysis), ["unknown"], "{analysis}");
-    assert!(
-        verbose(&analysis).contains("compaction failed the contrast test"),
-        "{}",
-        verbose(&analysis)
-    );
+    assert_eq!(rejected(&analysis), [("compaction", CauseTest::Contrast)]);
 }
 
 #[test]
@@ -73,11 +76,7 @@ fn a_slow_follower_is_not_the_cause_of_the_slow_requests_of_another() {
     let analysis = analyzed(&[&(keep(&slow, |line| !is_of_disk(line)) + &keep(&disk, is_of_disk))]);
 
     assert_eq!(findings(&analysis), [("unknown", "cp2".to_owned())], "{analysis}");
-    assert!(
-        verbose(&analysis).contains("disk_sync failed the place test"),
-        "{}",
-        verbose(&analysis)
-    );
+    assert_eq!(rejected(&analysis), [("disk_sync", CauseTest::Place)]);
 }
 
 #[test]

@@ -4,9 +4,11 @@ use std::collections::HashMap;
 use std::fmt::Write as _;
 use std::ops::Range;
 
+use expect_test::expect;
 use raftlens_analysis::internal::show::incident::IncidentList;
 use raftlens_analysis::{Analysis, Moment, Options};
 use raftlens_test_support::etcd_metrics::{Event, Fault, Recording, START_S};
+use raftlens_test_support::snapshot::lines_with;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -195,7 +197,10 @@ fn scrapes_that_fail_until_the_end_are_no_outage_and_no_all_clear() {
 
     assert_eq!(findings(&analysis), []);
     assert!(IncidentList::all(&analysis)[0].has_blind_end());
-    assert!(analysis.to_string().contains("no samples since 14:24:48"), "{analysis}");
+    expect![
+        "etcd, 3 members   2026-03-01 14:00:01-14:29:48 UTC   no samples since 14:24:48 (5 min)"
+    ]
+    .assert_eq(&lines_with(&analysis.to_string(), "14:24:48"));
 }
 
 #[test]
@@ -220,7 +225,8 @@ fn an_election_that_no_request_notices_is_a_note() {
 
     let analysis = analyzed(&[&text]);
     assert_eq!(findings(&analysis), []);
-    assert!(analysis.to_string().contains("the leader changed 1 time"), "{analysis}");
+    expect!["the leader changed 1 time without slow or failed requests, last at 14:15:03 UTC"]
+        .assert_eq(&analysis.logs().unwrap().clusters[0].notes.join("\n"));
 }
 
 #[test]
@@ -243,8 +249,10 @@ fn a_period_without_log_lines_is_no_all_clear() {
     options.since = Some(Moment::At(4_000_000_000 * SECOND_NS));
 
     let log = include_str!("../../../logs/tests/etcd_causes/clean.log");
-    let report = analyzed_with(&[log], &options).to_string();
-    assert!(report.contains("no lines in the selected period"), "{report}");
+    let analysis = analyzed_with(&[log], &options);
+    assert!(analysis.logs().unwrap().is_period_empty);
+    expect!["1 etcd node   no lines in the selected period"]
+        .assert_eq(analysis.to_string().lines().next().unwrap());
 }
 
 #[test]

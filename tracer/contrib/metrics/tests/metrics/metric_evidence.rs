@@ -4,7 +4,7 @@
 use std::fmt::Write as _;
 use std::io::Cursor;
 
-use raftlens_analysis::{Analysis, Cause, Confidence, Input, Options, analyze};
+use raftlens_analysis::{Analysis, Cause, Confidence, Input, Options, WaitState, analyze};
 use raftlens_test_support::etcd_metrics::{FAULTY, Fault, Recording, START_S};
 
 use super::time_series::{EXPECTED, analyzed, findings};
@@ -234,10 +234,13 @@ fn a_disk_that_was_measured_as_fast_is_not_blamed_beside_a_slow_one() {
     };
     let files = [("cp1.log", log), ("cp1.txt", dump(999)), ("cp2.txt", dump(500))];
 
-    let report = analyzed_files(files.map(|(name, text)| (name.to_owned(), text)).to_vec());
-    assert!(
-        report.to_string().contains("cp1 waited for apply, and the log does not show why"),
-        "{report}"
-    );
-    assert!(!report.to_string().contains("slow disk on cp1"), "{report}");
+    let analysis = analyzed_files(files.map(|(name, text)| (name.to_owned(), text)).to_vec());
+    let found = &analysis.report().findings;
+    let wait = found.iter().find(|finding| finding.store().is_unexplained).unwrap();
+    assert_eq!(wait.store().waits, [(WaitState::ApplyLag, "cp1".to_owned())], "{analysis}");
+
+    let disks = found.iter().filter(|finding| finding.cause == Some(Cause::DiskSync));
+    let places =
+        Vec::from_iter(disks.flat_map(|finding| &finding.at_fault).map(ToString::to_string));
+    assert!(!places.iter().any(|place| place == "cp1"), "{analysis}");
 }

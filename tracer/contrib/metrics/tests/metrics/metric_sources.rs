@@ -2,8 +2,10 @@
 
 use std::fmt::Write as _;
 
+use expect_test::expect;
 use raftlens_analysis::Options;
 use raftlens_test_support::etcd_metrics::{Fault, Recording, START_S};
+use raftlens_test_support::snapshot::lines_with;
 use serde_json::json;
 
 use super::time_series::{SECOND_NS, analyzed, analyzed_with, findings};
@@ -43,7 +45,7 @@ fn servers_behind_one_address_have_not_restarted() {
     let analysis = analyzed(&[&text]);
 
     assert_eq!(findings(&analysis), [], "{analysis}");
-    assert!(analysis.to_string().contains("several servers answer at 20.0.0.1:443"), "{analysis}");
+    expect!["note: several servers answer at 20.0.0.1:443, so its rates are unknown and its counts are too low;"].assert_eq(&lines_with(&analysis.to_string(), "at 20.0.0.1:443"));
 }
 
 #[test]
@@ -131,11 +133,7 @@ fn a_panel_keeps_its_units_and_survives_a_spreadsheet() {
         |time, value| format!("03/04/2026 {time},{value}"),
         milliseconds,
     )]);
-    assert!(
-        ambiguous.warnings().concat().contains("with the day first"),
-        "{:?}",
-        ambiguous.warnings()
-    );
+    expect![[r#"file0: the format of `Time` is ambiguous: values such as "03/04/2026 14:00" were read with the day first; if that is wrong, export numbers as 1255.5 and dates as 2026-12-31"#]].assert_eq(&ambiguous.warnings().join("\n"));
     let mixed = analyzed(&[&panel("Time,etcd-1 load", plain, ["9 wps", "45 rps"])]);
     assert!(mixed.to_string().contains("mixes the units"), "{mixed}");
 }
@@ -155,7 +153,7 @@ fn a_computed_series_does_not_hide_the_raw_ones_of_its_target() {
     let response = json!({"status": "success", "data": {"resultType": "vector", "result": result}});
 
     let analysis = analyzed(&[&response.to_string()]);
-    assert!(analysis.to_string().contains("slow disk on cp1:2381"), "{analysis}");
+    assert_eq!(findings(&analysis), [("disk_sync", "cp1:2381".to_owned())], "{analysis}");
 }
 
 #[test]
@@ -170,11 +168,12 @@ fn a_leader_without_peers_is_a_cluster_of_its_own() {
 
 #[test]
 fn steps_of_several_minutes_get_a_note() {
-    let has_note = |scrape_s| {
+    let notes = |scrape_s| {
         let run = Recording { scrape_s, ..Recording::new(Fault::None) };
-        analyzed(&[&run.text()]).to_string().contains("samples are up to")
+        analyzed(&[&run.text()]).logs().unwrap().clusters[0].notes.join("\n")
     };
-    assert!(has_note(300) && !has_note(60));
+    expect!["samples are up to 300 s apart, so short faults may be merged or missed; query a shorter range to be sure"].assert_eq(&notes(300));
+    assert_eq!(notes(60), "");
 }
 
 #[test]
@@ -198,5 +197,6 @@ fn a_threshold_is_refused_also_if_metrics_have_no_finding() {
     options.threshold_ns = Some(SECOND_NS);
 
     let analysis = analyzed_with(&[&Recording::new(Fault::None).text()], &options);
-    assert!(analysis.refused_options()[0].starts_with("--threshold does not apply to metrics"));
+    expect!["--threshold does not apply to metrics, or to events without a duration"]
+        .assert_eq(&analysis.refused_options()[0]);
 }

@@ -1,5 +1,6 @@
 //! The figures of asynchronous work agree with its spans.
 
+use expect_test::expect;
 use raftlens_analysis::internal::attribution::critical_path::{StepKind, request_path};
 use raftlens_analysis::{Analysis, ComponentPart, Options, ReasonKind};
 use raftlens_model::SpanKind::{Client, Consumer, Internal, Producer, Server};
@@ -47,10 +48,11 @@ fn the_interval_of_a_poll_is_a_pause_between_its_spans() {
     let analysis = analysis(trace(&specs));
     let (report, text) = (analysis.report(), analysis.to_string());
     assert_eq!(report.findings[0].kind, ReasonKind::Pause, "{text}");
-    assert!(report.findings[0].headline.contains("in 3 pauses of up to 2.99 s"), "{text}");
+    expect!["8.97 s (75%) pass between a status and a status, in 3 pauses of up to 2.99 s"]
+        .assert_eq(&report.findings[0].headline);
 
     let row = &report.budgets[0].rows[0];
-    assert_eq!(row.name, "pause between a status and a status");
+    expect!["pause between a status and a status"].assert_eq(&row.name);
     assert_eq!((row.component.part, row.time_ns), (ComponentPart::Pause, 3 * 2_990 * MS));
 }
 

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use expect_test::expect;
 use raftlens_analysis::internal::analysis::spans::{RequestReasons, StepKind, TimeRow, assemble};
 use raftlens_analysis::{Analysis, ComponentPart, Options};
 use raftlens_model::SpanKind::{Client, Consumer, Internal, Producer, Server};
 use raftlens_model::{Attribute, Span, Status, TraceSet, Value};
+use raftlens_test_support::snapshot::lines_with;
 use raftlens_test_support::untidy;
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
@@ -48,7 +50,7 @@ fn a_child_that_overlaps_the_next_keeps_the_part_before_it() {
 
     // The two figures of `build` differ, and so do their names.
     let first = explained(&traces, |reasons| reasons.own[0].clone());
-    assert_eq!(first.sentence, "a build has 670 ms on the critical path (67%)");
+    expect!["a build has 670 ms on the critical path (67%)"].assert_eq(&first.sentence);
 }
 
 #[test]
@@ -185,7 +187,7 @@ fn a_round_duration_is_no_timeout_and_a_late_query_is_no_pool_wait() {
 
     let late = trace(&[("GET", Server, 0, 0, 0, 400), ("SELECT", Client, 0, 1, 390, 399)]);
     let text = first_reason(&late);
-    assert!(text.contains("uninstrumented gap: 390 ms before SELECT"), "{text}");
+    expect!["uninstrumented gap: 390 ms before SELECT"].assert_eq(&lines_with(&text, "390 ms"));
     assert!(!text.contains("pool"), "{text}");
 }
 
@@ -246,7 +248,7 @@ fn the_recorded_reading_stands_beside_an_inference_that_changes_the_largest_row(
         ("notify", Client, 0, 1, 50, 650),
     ]);
     let text = first_reason(&enclosing);
-    assert!(text.contains("as recorded, 880 ms is self time of a encode"), "{text}");
+    expect!["as recorded, 880 ms is self time of a encode"].assert_eq(&lines_with(&text, "880 ms"));
 }
 
 #[test]

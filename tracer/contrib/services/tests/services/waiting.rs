@@ -2,12 +2,14 @@
 
 use std::fmt::Write as _;
 
+use expect_test::expect;
 use raftlens_analysis::internal::attribution::critical_path::{critical_path, request_path};
 use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
 use raftlens_analysis::{Analysis, Options};
 use raftlens_model::SpanKind::{Client, Internal, Server, Unspecified};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{Attribute, Span, Status, TraceId, TraceSet, Value};
+use raftlens_test_support::snapshot::lines_with;
 
 use super::defects::{Spec, trace};
 
@@ -136,11 +138,11 @@ fn workers_join_their_phase_and_modules_stay_apart() {
         set(span, "chrome.category", Value::Str(module.into()));
     }
 
-    let text = report(profile);
-    assert!(
-        text.contains("87% 870 ms a job::run") && text.contains("a pool::run waits for it"),
-        "{text}"
-    );
+    let text = Analysis::from_traces(profile, &Options::default()).to_string();
+    expect![[r#"
+        87%       870 ms  a job::run
+        2%      20.0 ms  a pool::run
+        note: 1 worker thread: job::run has no parent; inferred from the times that a pool::run waits for it"#]].assert_eq(&lines_with(&text, "::run"));
 }
 
 #[test]

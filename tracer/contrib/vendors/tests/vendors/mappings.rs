@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use expect_test::expect;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use raftlens_formats::internal::format::{Notice, stream_as};
@@ -351,26 +352,75 @@ fn times_may_have_any_unit_and_epoch() {
 #[test]
 fn invalid_mappings_are_rejected_with_their_line() {
     for (toml, expected) in [
-        ("", "line 1: a mapping needs a [[spans]] table"),
-        ("name = 'a'", "line 1: unknown key `name`; expected one of: [[spans]], partial"),
-        ("[[spans]]\nname = op", "line 2: invalid TOML"),
-        ("[[spans]]\nname = 'a'", "line 1: [[spans]] needs `duration`, or `start` and `end`"),
-        ("[[spans]]\nduration = 5", "line 2: `duration` must be a path in quotes"),
-        ("[[spans]]\n\nduration = { path = 'd', unit = 'days' }", "line 3: `unit` must be \"ns\""),
-        ("[[spans]]\nduration = { unit = 'ms' }", "either `path` or `template`"),
-        ("[[spans]]\nname = { path = 'n', unit = 'ms' }", "unknown key `unit`"),
-        ("[[spans]]\nname = { template = '{a' }", "a `}` for each `{`"),
-        ("[[spans]]\nstart = { path = 't', epoch = 5 }", "`epoch` needs `unit`"),
-        ("[[spans]]\nstatus = { path = 's', values = { 1 = 'bad' } }", "`1` must be \"ok\""),
-        ("[[spans]]\nduration = 'd'\nparent_id = 'p'", "`parent_id` needs `span_id`"),
-        ("partial = true\n[[spans]]\nname = 'n'", "needs `match`"),
-        ("[[hints]]\nmatch = 'a'", "line 1: this table needs `partial = true`"),
-        ("partial = true\n[[hints]]\nmatch = 'a'\nskip = 'b'", "line 4: unknown key `skip`"),
-        ("[[spans]]\nduration = { path = 'd', unit = '0ms' }", "a multiple such as"),
-        ("partial = true\n[[spans]]\npath = 'a'", "line 3: `path` must be absent"),
+        ("", expect!["line 1: a mapping needs a [[spans]] table"]),
+        (
+            "name = 'a'",
+            expect![
+                "line 1: unknown key `name`; expected one of: [[spans]], partial, [[hints]], [[envelopes]]"
+            ],
+        ),
+        (
+            "[[spans]]\nname = op",
+            expect!["line 2: invalid TOML: string values must be quoted, expected literal string"],
+        ),
+        (
+            "[[spans]]\nname = 'a'",
+            expect!["line 1: [[spans]] needs `duration`, or `start` and `end`"],
+        ),
+        (
+            "[[spans]]\nduration = 5",
+            expect!["line 2: `duration` must be a path in quotes, or a table"],
+        ),
+        (
+            "[[spans]]\n\nduration = { path = 'd', unit = 'days' }",
+            expect![[
+                r#"line 3: `unit` must be "ns", "us", "ms", "s", "min", "h" or "d", or a multiple such as "100ns""#
+            ]],
+        ),
+        (
+            "[[spans]]\nduration = { unit = 'ms' }",
+            expect!["line 2: `duration` must be a table with either `path` or `template`"],
+        ),
+        (
+            "[[spans]]\nname = { path = 'n', unit = 'ms' }",
+            expect!["line 2: unknown key `unit`; expected one of: path, template, values"],
+        ),
+        (
+            "[[spans]]\nname = { template = '{a' }",
+            expect!["line 2: `template` must be text with a `}` for each `{`"],
+        ),
+        ("[[spans]]\nstart = { path = 't', epoch = 5 }", expect!["line 2: `epoch` needs `unit`"]),
+        (
+            "[[spans]]\nstatus = { path = 's', values = { 1 = 'bad' } }",
+            expect![[r#"line 2: `1` must be "ok", "error" or "unset""#]],
+        ),
+        (
+            "[[spans]]\nduration = 'd'\nparent_id = 'p'",
+            expect!["line 1: `parent_id` needs `span_id`"],
+        ),
+        (
+            "partial = true\n[[spans]]\nname = 'n'",
+            expect!["line 2: each table of a partial mapping needs `match`"],
+        ),
+        ("[[hints]]\nmatch = 'a'", expect!["line 1: this table needs `partial = true`"]),
+        (
+            "partial = true\n[[hints]]\nmatch = 'a'\nskip = 'b'",
+            expect![
+                "line 4: unknown key `skip`; expected one of: fallback, trace_id, span_id, name, start, end, duration, duration_unit, service, kind, status, drop, match, unless, when, when_unit"
+            ],
+        ),
+        (
+            "[[spans]]\nduration = { path = 'd', unit = '0ms' }",
+            expect![[
+                r#"line 2: `unit` must be "ns", "us", "ms", "s", "min", "h" or "d", or a multiple such as "100ns""#
+            ]],
+        ),
+        (
+            "partial = true\n[[spans]]\npath = 'a'",
+            expect!["line 3: `path` must be absent from a partial mapping"],
+        ),
     ] {
-        let error = toml.parse::<Mapping>().unwrap_err().to_string();
-        assert!(error.contains(expected), "{toml}\n{error}");
+        expected.assert_eq(&toml.parse::<Mapping>().unwrap_err().to_string());
     }
     let error = "[[spans]]\nstrat = 't'".parse::<Mapping>().unwrap_err();
     assert!(matches!(error.kind, MappingErrorKind::UnknownKey { key, .. } if key == "strat"));

@@ -1,7 +1,8 @@
 //! Spans that cannot be read are rejected with the reason.
 
+use expect_test::expect;
 use raftlens_formats::internal::format::read_with;
-use raftlens_formats::{ReadOptions, read};
+use raftlens_formats::{FormatError, ReadOptions, read};
 
 #[test]
 #[ignore = "long: seconds of CPU time without optimization"]
@@ -18,9 +19,8 @@ fn a_document_beyond_the_limit_is_refused_as_too_large_and_its_lines_are_read_lo
     assert_eq!(read(document.as_bytes()).unwrap().traces.spans.len(), rows.len());
 
     let options = ReadOptions { most_item_bytes: 1 << 20, ..ReadOptions::default() };
-    let message = read_with(document.as_bytes(), options).error.unwrap().to_string();
-    assert!(message.contains("exceeds the limit of 1 MiB"), "{message}");
-    assert!(message.contains("one span per line"), "{message}");
+    let error = read_with(document.as_bytes(), options).error.unwrap();
+    expect!["the trace has a document, trace or span at byte 0 (line 1, column 1) that exceeds the limit of 1 MiB; 0 spans before it are intact; split it, or write JSON with one span per line (jq -c '.KEY[]' FILE, where KEY is the list of spans)"].assert_eq(&error.to_string());
 
     let lines = read_with(rows.join("\n").as_bytes(), options);
     assert_eq!(lines.traces.spans.len(), rows.len(), "{:?}", lines.error);
@@ -44,8 +44,8 @@ fn a_standard_format_is_found_late_in_a_document_beyond_the_limit() {
     let report = read_under("resourceSpans");
     assert_eq!((report.traces.spans.len(), report.error.map(|it| it.to_string())), (1, None));
 
-    let message = read_under("other").error.unwrap().to_string();
-    assert!(message.contains("exceeds the limit of 4 MiB"), "{message}");
+    let error = read_under("other").error.unwrap();
+    assert!(matches!(error, FormatError::TooLarge { limit, .. } if limit == 4 << 20), "{error}");
 }
 
 #[test]
@@ -53,14 +53,17 @@ fn spans_without_usable_times_are_rejected_with_advice() {
     for (text, expected) in [
         (
             r#"[{"trace_id":"0a","span_id":"0b","name":"GET","start_time":"yesterday","duration_ms":5}]"#,
-            "dates are read as 2026-12-31T23:59:59Z",
+            expect![
+                "a list of spans whose times are missing or in an unknown format is not read; give each a start, and an end or a duration; dates are read as 2026-12-31T23:59:59Z"
+            ],
         ),
         (
             r#"[{"trace_id":"0a","span_id":"0b","name":"GET","start_time":1790000000000,"duration_ms":Infinity}]"#,
-            "a start, and an end or a duration",
+            expect![
+                "a list of spans whose times are missing or in an unknown format is not read; give each a start, and an end or a duration; dates are read as 2026-12-31T23:59:59Z"
+            ],
         ),
     ] {
-        let error = read(text.as_bytes()).unwrap_err().to_string();
-        assert!(error.contains(expected), "{text} gave {error}");
+        expected.assert_eq(&read(text.as_bytes()).unwrap_err().to_string());
     }
 }

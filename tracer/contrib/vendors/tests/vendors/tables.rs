@@ -1,5 +1,6 @@
 //! Tables with one span per row, as databases and spreadsheets export them.
 
+use expect_test::expect;
 use raftlens_formats::internal::format::{Notice, read_with_notices};
 use raftlens_formats::{FormatError, ReadOptions, read, stream};
 use raftlens_model::Value;
@@ -88,7 +89,7 @@ fn unparsable_times_are_an_error() {
     assert!(error.to_string().contains("yesterday"), "{error}");
     let rounded = "trace_id,span_id,name,start_time,duration_ms\n0a,0b,read,1.79E+18,5\n";
     let error = read(rounded.as_bytes()).unwrap_err().to_string();
-    assert!(error.contains("a spreadsheet has rounded"), "{error}");
+    expect![[r#"the trace has an invalid value before byte 45 (line 2, column 1): in a table of spans, start_time is "1.79E+18", which a spreadsheet has rounded; format the column as text before opening and saving the file there; 0 spans before it are intact; correct the program that wrote it, or remove the span"#]].assert_eq(&error);
     assert!(read(b"name,city\nAnn,Rome\n".as_slice()).is_err(), "a table of other things");
 }
 
@@ -161,5 +162,5 @@ fn thousands_separators_are_parsed() {
 fn a_missing_header_is_reported() {
     let text = "4bf92f3577b34da6a3ce929d0e0e4736,00f067aa0ba902b7,GET,2026-09-21T14:13:20Z,5\n";
     let error = read(text.as_bytes()).unwrap_err().to_string();
-    assert!(error.contains("add a header row"), "{error}");
+    expect!["a table without a header row is not read; add a header row, such as trace_id,span_id,parent_id,name,service,start_time,duration_ms"].assert_eq(&error);
 }

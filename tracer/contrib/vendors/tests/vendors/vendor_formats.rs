@@ -1,7 +1,7 @@
 //! The span formats of tracers other than OpenTelemetry.
 
 use raftlens_formats::internal::format::read_with_notices;
-use raftlens_formats::{ReadOptions, ReadReport, read};
+use raftlens_formats::{FormatError, ReadOptions, ReadReport, read};
 use raftlens_model::{Span, SpanId, SpanKind, Status, TraceId, Value};
 
 const START_NS: u64 = 1_790_000_000_000_000_000;
@@ -192,8 +192,8 @@ fn ruby_console_output_has_binary_ids() {
     assert_eq!((cart.text("http.method"), &*cart.scope_name), (Some("GET"), "rack"));
     assert_eq!((&*cart.events[0].name, cart.events[0].time_ns), ("retry", START_NS + 1_000_000));
     assert_eq!((cart.links[0].trace_id, cart.links[0].span_id), (TraceId(9), SpanId(7)));
-    let error = read(&RUBY.as_bytes()[..RUBY.len() / 2]).unwrap_err().to_string();
-    assert!(error.contains("before it is complete"), "{error}");
+    let error = read(&RUBY.as_bytes()[..RUBY.len() / 2]).unwrap_err();
+    assert!(matches!(error, FormatError::Cut { .. }), "{error}");
 }
 
 #[test]

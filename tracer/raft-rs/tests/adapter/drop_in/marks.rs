@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use expect_test::expect;
 use raft::Config;
 use raft::eraftpb::{Entry, Message, MessageType};
 use raft::storage::MemStorage;
@@ -69,6 +70,13 @@ fn lengths_ms(traces: &TraceSet, name: &str) -> Vec<u64> {
 
 fn numbers(traces: &TraceSet, name: &str, key: &str) -> Vec<i64> {
     named(traces, name).filter_map(|span| span.attribute(key)?.as_int()).collect()
+}
+
+/// Returns the first line of the report that has `key`.
+fn line_with(analysis: &Analysis, key: &str) -> String {
+    let report = analysis.to_string();
+    let Some(line) = report.lines().find(|line| line.contains(key)) else { panic!("{report}") };
+    line.trim().to_owned()
 }
 
 #[test]
@@ -156,8 +164,7 @@ fn a_full_history_keeps_the_slow_and_failed_reads_and_counts_all() {
     let budget = &analysis.report().budgets[0];
     assert_eq!((budget.total_requests, budget.total_failed), (Some(READS.into()), Some(5)));
 
-    let report = analysis.to_string().split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(report.contains(&format!("in all {READS} reads, 5 failed")), "{report}");
+    expect!["in all 50000 reads, 5 failed"].assert_eq(&line_with(&analysis, &READS.to_string()));
 }
 
 #[test]
@@ -240,7 +247,7 @@ fn a_request_that_waits_for_a_batch_is_no_stall_and_no_finding() {
 }
 
 /// Returns the report on 10 writes a second, with a slow disk and `rate` writes in the sixth second.
-fn report_on_slow_disk(rate: u64) -> String {
+fn report_on_slow_disk(rate: u64) -> Analysis {
     let host = Host::new();
     let mut node = leader(1);
 
@@ -260,15 +267,21 @@ fn report_on_slow_disk(rate: u64) -> String {
         host.sleep_ms(100 - fsync_ms);
         node.tick();
     }
-    Analysis::from_traces(host.dump(), &Options::default()).to_string()
+    Analysis::from_traces(host.dump(), &Options::default())
 }
 
 #[test]
 fn a_finding_states_a_rate_of_three_times_the_usual() {
     let (surge, rise) = (report_on_slow_disk(50), report_on_slow_disk(20));
 
-    assert!(surge.contains("up to 50 requests/s arrived meanwhile, against a usual 10"), "{surge}");
-    assert!(rise.contains("slow Raft log fsync") && !rise.contains("requests/s"), "{rise}");
+    let rate = surge.report().findings[0].store().request_rate.as_ref().unwrap();
+    assert_eq!((rate.peak_per_second, rate.usual_per_second), (50, 10));
+    expect!["- up to 50 requests/s arrived meanwhile, against a usual 10"]
+        .assert_eq(&line_with(&surge, "requests/s"));
+
+    let finding = &rise.report().findings[0];
+    assert_eq!(finding.label, "disk_sync", "{rise}");
+    assert!(finding.store().request_rate.is_none(), "{rise}");
 }
 
 #[test]

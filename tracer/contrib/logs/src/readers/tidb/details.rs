@@ -94,7 +94,20 @@ mod tests {
 
     #[test]
     fn arbitrarily_deep_nesting_is_tolerated() {
-        each(&"a: {".repeat(99), |_, _, _| {});
-        each(&"}".repeat(99), |_, _, _| {});
+        let values = |text: &str| {
+            let mut found = Vec::new();
+            each(text, |around, name, value| found.push(format!("{around}.{name}={value}")));
+            found
+        };
+        let nested = |depth| format!("{}b: 1{}, c: 2", "a: {".repeat(depth), "}".repeat(depth));
+
+        assert_eq!(values(&"a: {".repeat(99)), [""; 0]);
+        assert_eq!(values(&"}".repeat(99)), [""; 0]);
+
+        // Only the values beyond the limit are skipped.
+        assert_eq!(values(&nested(DEPTH_MAX)), ["a.b=1", ".c=2"]);
+        assert_eq!(values(&nested(DEPTH_MAX + 1)), [".c=2"]);
+        assert_eq!(values(&nested(99)), [".c=2"]);
+        assert_eq!(values(&("}".repeat(99) + "c: 2")), [".c=2"]);
     }
 }

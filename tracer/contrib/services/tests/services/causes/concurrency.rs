@@ -1,5 +1,6 @@
 //! Concurrency limits, and what only looks like one.
 
+use expect_test::expect;
 use raftlens_analysis::{Finding, Pattern, ShareOf};
 use raftlens_model::SpanKind;
 
@@ -43,7 +44,7 @@ fn limits(run: Run) -> Vec<Finding> {
 fn a_worker_pool_is_found_and_is_no_n_plus_1() {
     let found = fan_outs(2, 150_000).findings();
     let [first] = &found[..] else { panic!("{:?}", found) };
-    assert!(first.headline.starts_with("calls of till GET /leg run 2 at a time"), "{first:?}");
+    expect!["calls of till GET /leg run 2 at a time; a request waits 536 ms in the queue, and a call takes 38.7 ms"].assert_eq(&first.headline);
     assert!(first.evidence.iter().any(|line| line.contains("; held ")), "{first:?}");
     assert!(first.help[0].contains("pool"), "{first:?}");
     assert!(limits(fan_outs(100, 150_000)).is_empty());
@@ -76,7 +77,7 @@ fn closed_loop(slots: usize) -> Run {
 #[test]
 fn a_mutex_inside_a_span_is_found_and_a_fixed_number_of_clients_is_none() {
     let found = limits(closed_loop(1));
-    assert!(found[0].headline.starts_with("calls of store SELECT run one at a time"), "{found:?}");
+    expect!["calls of store SELECT run one at a time; a request waits 449 ms in the queue, and a call takes 98.8 ms"].assert_eq(&found[0].headline);
     assert_eq!(
         (found[0].impact.share_of, found[0].service().culprits.len()),
         (ShareOf::AllTime, 3)
@@ -96,6 +97,5 @@ fn a_connection_pool_is_shared_by_all_statements() {
         run.statement(number, names[number as usize % 3], [from_us, start_us, to_us, to_us + 100]);
     }
     let found = limits(run);
-    let expected = "calls from store to postgresql at 10.0.0.7:5432 run 2 at a time";
-    assert!(found[0].headline.starts_with(expected), "{found:?}");
+    expect!["calls from store to postgresql at 10.0.0.7:5432 run 2 at a time; a request waits 68.4 ms in the queue, and a call takes 30.0 ms"].assert_eq(&found[0].headline);
 }

@@ -6,7 +6,8 @@ mod figures;
 mod long_runs;
 mod selection;
 
-use raftlens_analysis::{Finding, Pattern, ReasonKind, Report};
+use expect_test::expect;
+use raftlens_analysis::{Component, ComponentPart, Finding, Pattern, ReasonKind, Report};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{
     Attribute, Resource, Span, SpanId, SpanKind, Status, TraceId, TraceSet, Value,
@@ -182,7 +183,8 @@ fn a_stalled_process_is_named_with_its_running_span() {
         found.iter().find(|finding| finding.kind == ReasonKind::Pattern(Pattern::Standstill));
     let still = still.unwrap();
     assert_eq!(still.subject(), "till");
-    assert!(still.headline.contains("while till GET /report ran"), "{}", still.headline);
+    expect!["till paused 6 times, 200 ms on average, while till GET /report ran"]
+        .assert_eq(&still.headline);
 }
 
 #[test]
@@ -312,11 +314,9 @@ fn a_stalled_database_is_named() {
         run.statement(number, of[number as usize % 2], [from_us, asked_us, answered_us, to_us]);
     }
     let found = run.findings();
-    let reported = first_sentence(&found);
-    assert!(
-        reported.starts_with("stall: postgresql at 10.0.0.7:5432 sent no responses 4 times"),
-        "{reported}"
-    );
+    assert_eq!(found[0].kind, ReasonKind::Pattern(Pattern::Standstill));
+    expect!["postgresql at 10.0.0.7:5432 sent no responses 4 times, 513 ms on average"]
+        .assert_eq(&found[0].headline);
 }
 
 #[test]
@@ -344,7 +344,7 @@ fn a_lock_holder_is_found_from_its_waiters() {
         (first.service().pattern, &*first.subject()),
         (Some(Pattern::HeldLock), "store UPDATE shelves")
     );
-    assert!(first.headline.ends_with("a lock held by store POST /restock"), "{}", first.headline);
+    assert!(first.headline.ends_with("store POST /restock"), "the holder: {}", first.headline);
     assert_eq!(first.service().culprits[0].0 % 100, 51, "the trace of the holder");
 }
 
@@ -359,7 +359,7 @@ fn a_constant_wait_is_found_and_gets_no_guess_at_a_timeout() {
     let found = run.findings();
     let first = &found[0];
     assert_eq!((&*first.subject(), first.impact.affected), ("till GET /shelves/*", 32));
-    assert!(first.headline.contains("takes 5.00 s in 32 of 600 calls"), "{first:?}");
+    expect!["till GET /shelves/* (transit to store) takes 5.00 s in 32 of 600 calls, 100 µs in the others"].assert_eq(&first.headline);
     assert!(first.evidence.is_empty() && first.help.is_empty(), "{first:?}");
 }
 
@@ -374,7 +374,7 @@ fn a_call_without_its_server_span_is_not_said_to_be_in_the_network() {
     // Only the first requests have the spans of the store.
     run.spans.retain(|span| span.resource == 0 || span.trace_id.0 <= 10);
     let first = &run.findings_against(baseline)[0];
-    assert!(first.headline.contains("without a server span"), "{first:?}");
+    expect!["till -> store: +85.2 ms without a server span per call"].assert_eq(&first.headline);
 }
 
 #[test]
@@ -494,7 +494,9 @@ fn high_transit_time_on_a_rare_edge_has_the_lost_time() {
 
     let rows = run.report().budgets.remove(0).rows;
     let worst = rows.iter().max_by_key(|row| row.excess_ns).unwrap();
-    assert_eq!(worst.name, "till quote, in transit to store");
+    let Component { service, operation, part, callee, .. } = &worst.component;
+    assert_eq!((&**service, &**operation), ("till", "quote"));
+    assert_eq!((*part, callee.as_deref()), (ComponentPart::Transit, Some("store")));
 }
 
 #[test]

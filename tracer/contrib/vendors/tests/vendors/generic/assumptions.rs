@@ -1,5 +1,6 @@
 //! Spans with unlisted field names: each assumption is reported, and so is each field that was not understood.
 
+use expect_test::expect;
 use raftlens_formats::internal::format::{Notice, read_with_notices};
 use raftlens_formats::{ReadOptions, read, stream};
 use raftlens_model::Value;
@@ -7,11 +8,15 @@ use raftlens_model::Value;
 use super::custom_formats::{PAY, outline, with_parent};
 
 /// Returns the notices about an input as text.
-fn notice_text(text: &str) -> String {
-    let notices = read_with_notices(text.as_bytes(), ReadOptions::default()).1;
+fn notices(text: &str) -> Vec<Notice> {
+    let mut notices = read_with_notices(text.as_bytes(), ReadOptions::default()).1;
     // Most spans of these tests have no parent.
-    let others = notices.iter().filter(|notice| !matches!(notice, Notice::WithoutCallers(_)));
-    others.map(Notice::to_string).collect::<Vec<_>>().join("\n")
+    notices.retain(|notice| !matches!(notice, Notice::WithoutCallers(_)));
+    notices
+}
+
+fn notice_text(text: &str) -> String {
+    notices(text).iter().map(Notice::to_string).collect::<Vec<_>>().join("\n")
 }
 
 fn pay_with(fields: &str) -> String {
@@ -78,7 +83,8 @@ fn unlisted_error_fields_are_used_and_reported() {
     }
     let text = pay_with(r#""status":"out_of_stock""#);
     assert_eq!(outline(&text)[1], "/pay 2+5");
-    assert!(notice_text(&text).contains("`status: out_of_stock`, which may be a failure"));
+    expect!["1 span with `status: out_of_stock`, which may be a failure and was not understood"]
+        .assert_eq(&notice_text(&text));
 }
 
 #[test]
@@ -119,7 +125,7 @@ fn spans_without_starts_follow_each_other() {
     };
     assert_eq!(outline(&table(9)), ["/buy 0+9", "/look 0+3 <buy", "/pay 3+5 <buy"]);
     assert_eq!(outline(&table(6)), ["/buy 0+6", "/look 0+3 <buy", "/pay 0+5 <buy"]);
-    assert!(notice_text(&table(9)).starts_with("3 spans with a duration and no start"));
+    assert_eq!(notices(&table(9))[0], Notice::StartsInTurn(3));
     let run = r#"{"id":"a","name":"buy","timestamp":1790000000000,"total_latency_ms":9,
         "steps":[{"agent":"look","latency_ms":3},{"agent":"pay","latency_ms":5,"status":"error"}]}"#;
     assert_eq!(outline(run), ["/buy 0+9", "/look 0+3 <buy", "/pay 3+5 <buy !"]);
@@ -248,7 +254,7 @@ fn the_enclosing_run_is_the_parent_of_its_steps() {
 #[test]
 fn skipped_steps_are_counted() {
     let text = r#"{"name":"buy","start":1790000000000,"end":1790000000009,"steps":[{"start":1790000000002,"end":1790000000007}]}"#;
-    assert_eq!(notice_text(text), "skipped 1 line or record that is not a span");
+    assert_eq!(notices(text), [Notice::NoSpans(1)]);
 }
 
 #[test]

@@ -1,5 +1,8 @@
 //! Saved and concatenated files: encodings, unrelated lines, other signals and duplicates.
 
+use std::collections::BTreeSet;
+
+use expect_test::expect;
 use raftlens_formats::internal::format::{Notice, read_with_notices};
 use raftlens_formats::{ReadOptions, read};
 
@@ -61,6 +64,7 @@ fn collector_files_may_contain_other_signals() {
 
 #[test]
 fn encodings_and_line_ends_change_nothing() {
+    let mut errors = BTreeSet::new();
     let indented = REQUEST.replace(",\"", ",\n  \"");
     for (form, text) in [
         ("OTLP lines", REQUEST.to_owned()),
@@ -87,9 +91,12 @@ fn encodings_and_line_ends_change_nothing() {
             check(&format!("{form}, {save}"), &bytes);
         }
 
-        let error = read(&low_first(&text)[..]).unwrap_err().to_string();
-        assert!(error.contains("UTF-16 without a byte order mark"), "{form}: {error}");
+        errors.insert(read(&low_first(&text)[..]).unwrap_err().to_string());
     }
+
+    // Without a byte order mark, every form has the same error.
+    expect!["UTF-16 without a byte order mark is not read; save it as UTF-8"]
+        .assert_eq(&Vec::from_iter(errors).join("\n"));
 }
 
 #[test]
@@ -123,7 +130,7 @@ fn an_invalid_span_does_not_affect_others() {
     let (report, notices) = read_with_notices(text.as_bytes(), ReadOptions::default());
     assert!(report.error.is_none());
     assert_eq!(notices[0], Notice::WithoutId(1));
-    assert!(notices[0].to_string().contains("1 span without an id"));
+    expect!["skipped 1 span without an id"].assert_eq(&notices[0].to_string());
 }
 
 #[test]
@@ -131,7 +138,6 @@ fn retried_exports_are_deduplicated() {
     let text = format!("{REQUEST}\n{REQUEST}\n");
     let (report, notices) = read_with_notices(text.as_bytes(), ReadOptions::default());
     assert_eq!((report.traces.spans.len(), notices), (1, vec![Notice::SentAgain(1)]));
-    assert!(
-        report.warnings.iter().all(|warning| !warning.to_string().contains("duplicate span id"))
-    );
+    // The fixture has no parent, and that is its only defect.
+    assert_eq!(format!("{:?}", report.warnings), "[WithoutParent(1)]");
 }

@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use expect_test::expect;
 use raftlens_formats::internal::format::read_with_notices;
 use raftlens_formats::{ReadOptions, read, stream};
 
@@ -71,9 +72,7 @@ fn steps_of_a_task_form_one_trace_and_guesses_are_reported() {
     let text = [step(1, "plan", "ok"), step(1, "act", "error"), step(2, "plan", "ok")].join("\n");
     assert_eq!(outline(&text), ["/plan 0+4", "/act 4+4 !", "/plan 8+4"]);
     assert_eq!(traces(&text), 2);
-    let roles = "3 spans in an unknown format; inferred `step_name` for the name, `out.latency_ms` for the \
-                 duration, `task_id` for the trace";
-    assert!(notice_text(&text).starts_with(roles), "{}", notice_text(&text));
+    expect!["3 spans in an unknown format; inferred `step_name` for the name, `out.latency_ms` for the duration, `task_id` for the trace"].assert_eq(notice_text(&text).lines().next().unwrap());
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! OTLP requests in protobuf text format.
 
+use expect_test::expect;
 use raftlens_formats::{FormatError, read, read_partial};
 use raftlens_model::{Status, Value};
 
@@ -47,5 +48,5 @@ fn truncated_or_corrupt_text_yields_its_complete_spans() {
         assert_eq!(report.traces.spans.len(), 1);
     }
     let error = read(format!("{PRINTED}!").as_bytes()).unwrap_err().to_string();
-    assert!(error.contains("line 19") && error.contains("the name of a field"), "{error}");
+    expect!["the trace is not well-formed at byte 720 (line 19, column 1): in OTLP in protobuf text format, expected the name of a field; 1 spans before it are intact; repair or remove that part"].assert_eq(&error);
 }

@@ -6,6 +6,7 @@ use std::process::Command;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use expect_test::expect;
 use raftlens_raft_rs::Replica;
 use raftlens_tracer::analysis::{Analysis, Options};
 
@@ -67,8 +68,9 @@ fn spinning_host() {
 
 #[test]
 fn a_blocked_thread_a_paused_process_and_a_running_thread_are_told_apart() {
-    assert_eq!(first_headline("threads::blocked_host"), "Raft thread on store 1 blocked off-CPU");
-    assert_eq!(first_headline("threads::paused_host"), "process pause on store 1");
+    expect!["Raft thread on store 1 blocked off-CPU"]
+        .assert_eq(&first_headline("threads::blocked_host"));
+    expect!["process pause on store 1"].assert_eq(&first_headline("threads::paused_host"));
 
     // Beside other tests, a thread that never sleeps may get less than half of a CPU.
     let headline = first_headline("threads::spinning_host");

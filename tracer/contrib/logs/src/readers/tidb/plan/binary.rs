@@ -207,16 +207,27 @@ mod tests {
     #[test]
     fn decoding_terminates_on_any_bytes() {
         let plan = plan();
+        // The last two bytes are the flag for runtime statistics, without which the plan is complete.
+        let flag_at = plan.len() - 2;
         for end in 0..plan.len() {
-            operators(&plan[..end]);
+            let rows = Vec::from_iter(operators(&plan[..end]).iter().map(|operator| operator.rows));
+            let expected: &[Option<u64>] = if end == flag_at { &[None, None] } else { &[] };
+            assert_eq!(rows, expected, "cut at {end}");
+
             let mut other = plan.clone();
             other[end] ^= 0xff;
-            operators(&other);
+            assert!(operators(&other).len() <= 2, "damaged at {end}");
         }
+
+        // The inner levels are cut off.
         let mut deep = Vec::new();
         for _ in 0..60 {
             deep = field(2, &deep[..deep.len().min(120)]);
         }
-        operators(&field(1, &deep));
+        assert_eq!(operators(&field(1, &deep)), []);
+
+        let nested = |depth| field(1, &(0..depth).fold(Vec::new(), |inner, _| field(2, &inner)));
+        assert_eq!(operators(&nested(60)).len(), 61);
+        assert_eq!(operators(&nested(200)), []);
     }
 }
