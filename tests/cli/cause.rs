@@ -2,6 +2,9 @@
 
 use std::path::Path;
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
+
 use crate::program;
 
 #[test]
@@ -11,7 +14,9 @@ fn the_command_in_a_report_shows_the_entry_with_the_advice_of_that_report_medium
     let run = |words: &str| program::stdout_of_line(directory.path(), words);
     run("sim --inject disk_sync --conditions none --seeds 3 -o run");
 
-    for subcommand in ["slow", "explain"] {
+    for (subcommand, fixed) in
+        [("slow", expect!["It is fixed when"]), ("explain", expect!["It is fixed when"])]
+    {
         let report = run(&format!("{subcommand} run/seed-3.otlp.jsonl"));
         let mut help = report.lines().filter_map(|line| line.strip_prefix("help: "));
         let advice = help.next().unwrap();
@@ -19,7 +24,7 @@ fn the_command_in_a_report_shows_the_entry_with_the_advice_of_that_report_medium
 
         let entry = run(pointer.unwrap());
         assert!(entry.starts_with("disk_sync: ") && entry.contains(advice), "{entry}");
-        assert!(entry.contains("It is fixed when"), "{entry}");
+        fixed.assert_eq(&lines_with(&entry, "fixed"));
         assert!(entry.contains("`--store NAME`") && !entry.contains("etcd: "), "{entry}");
     }
 }

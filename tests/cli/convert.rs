@@ -4,6 +4,8 @@ use std::fs::{self, File};
 use std::path::Path;
 use std::process::{Command, Output};
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use raftlens_tracer::format::{Format, read};
 use raftlens_tracer::model::TraceSet;
 use serde_json::Value as Json;
@@ -139,7 +141,8 @@ fn a_corrupt_file_is_rejected_or_read_partially() {
         convert(directory.path(), &["cut.json", "-o", "out.otlp.json", "--partial", "--json"]);
     let printed = text(&output.stderr);
     assert_eq!(output.status.code(), Some(0), "{printed}");
-    assert!(printed.contains("recovered 1 span; the rest is lost"), "{printed}");
+    expect!["raftlens: cut.json: recovered 1 span; the rest is lost"]
+        .assert_eq(&lines_with(&printed, "recovered"));
     assert_eq!(traces(&directory.path().join("out.otlp.json")).spans.len(), 1);
     let summary: Json = serde_json::from_slice(&output.stdout).unwrap();
     assert!(summary["damage"].as_str().unwrap().contains("ends at byte"));
@@ -194,7 +197,8 @@ fn generic_spans_in_a_directory_are_used_only_without_other_traces_medium_test()
     fs::write(inner.join("in.json"), TRACE).unwrap();
     let (count, printed) = spans();
     assert_eq!(count, read(TRACE.as_bytes()).unwrap().traces.spans.len());
-    assert!(printed.contains("skipped 1 file that is not a trace"), "{printed}");
+    expect!["raftlens: run: skipped 1 file that is not a trace or log"]
+        .assert_eq(&lines_with(&printed, "skipped"));
 }
 
 #[test]

@@ -7,9 +7,11 @@ use std::path::Path;
 use std::process::Output;
 use std::time::{Duration, SystemTime};
 
+use expect_test::expect;
 use flate2::read::GzDecoder;
 use raftlens_test_support::http::{Request, Server, response};
 use raftlens_test_support::ports::reserved_address;
+use raftlens_test_support::snapshot::lines_with;
 use raftlens_tracer::format::Format;
 use raftlens_tracer::internal::format;
 use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, Status, TraceId, TraceSet, Value};
@@ -226,11 +228,9 @@ fn a_rejection_ends_the_send_and_says_how_much_has_arrived_medium_test() {
     let output = send(directory.path(), SERVICES, &server.url);
     let message = stderr(&output);
     assert_eq!((output.status.code(), server.requests().len()), (Some(1), 3), "{message}");
-    assert!(
-        message.replace(',', "").contains("accepted only 2048 spans")
-            && message.contains("disk full"),
-        "{message}"
-    );
+    expect![[r#"
+        raftlens: Jaeger accepted only 2048 spans, so some traces there may be incomplete
+        raftlens: URL/v1/traces rejected 2048 of the 2048 spans of a request: 500 Internal Server Error: disk full; check the log of that server"#]].assert_eq(&lines_with(&message, "2048").replace(&server.url, "URL"));
 }
 
 #[test]
@@ -242,8 +242,9 @@ fn a_partial_success_fails_the_command_only_after_all_requests_medium_test() {
     let output = send(services(5_000).path(), SERVICES, &server.url);
     assert_eq!(shown(&concatenated(&server.requests())).spans.len(), 5_000);
 
-    let expected = format!("rejected {} of the spans: too old", 2 * server.requests().len());
-    assert!(stderr(&output).contains(&expected), "{output:?}");
+    let rejected = format!(" {} ", 2 * server.requests().len());
+    let message = lines_with(&stderr(&output), "too old").replace(&server.url, "URL");
+    expect!["raftlens: URL/v1/traces rejected REJECTED of the spans: too old; check the log of that server"].assert_eq(&message.replacen(&rejected, " REJECTED ", 1));
     assert_eq!(output.status.code(), Some(1));
 }
 
@@ -275,7 +276,10 @@ fn every_span_arrives_once_after_temporary_failures_and_a_size_limit_medium_test
     let output = send(services(5_000).path(), SERVICES, &server.url);
     let notes = stderr(&output);
     assert!(output.status.success(), "{notes}");
-    assert!(notes.contains("high memory usage; retrying"), "{notes}");
+    expect![
+        "raftlens: a request to Jaeger failed: 503 Service Unavailable: high memory usage; retrying"
+    ]
+    .assert_eq(&lines_with(&notes, "high memory usage"));
     assert!(notes.contains("repeated 3 requests"), "{notes}");
 
     let requests = server.requests();
@@ -347,9 +351,9 @@ fn an_interrupt_says_how_many_spans_have_arrived_medium_test() {
     stalled.recv_timeout(Duration::from_secs(60)).unwrap();
     program::succeed(Command::new("kill").args(["-INT", &child.id().to_string()]));
     let output = child.wait_with_output().unwrap();
-    let notes = stderr(&output).replace(',', "");
+    let notes = stderr(&output);
     assert_eq!(output.status.code(), Some(130), "{notes}");
-    assert!(notes.contains("accepted only 2048 spans and has not confirmed 952 more"), "{notes}");
+    expect!["raftlens: interrupted; Jaeger accepted only 2048 spans and has not confirmed 952 more spans, so some traces there may be incomplete"].assert_eq(&lines_with(&notes, "2048"));
 }
 
 #[test]

@@ -4,6 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Output};
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use serde_json::Value;
 
 use crate::program;
@@ -51,10 +53,11 @@ fn runs_are_compared_and_drawn_medium_test() {
         "slower 100 µs -> 250 µs (×2.50) 100 µs -> 250 µs 30 -> 30 a -> b\n",
         "gone 1 -> 0 a -> c",
         "new 0 -> 1 a -> d",
-        "2 new, 2 gone, 2 slower, 0 faster; 1 unchanged or within noise",
     ] {
         assert!(text.contains(line), "{line} is not in\n{text}");
     }
+    expect!["2 new, 2 gone, 2 slower, 0 faster; 1 unchanged or within noise"]
+        .assert_eq(&lines_with(&text, "unchanged"));
     let svg = fs::read_to_string(at("diff.svg")).unwrap();
     assert!(svg.contains("before.json to after.json") && svg.contains("arrow call slower"));
 
@@ -88,16 +91,29 @@ fn incomparable_inputs_are_rejected() {
     let directory = tempfile::tempdir().unwrap();
     fs::write(directory.path().join("a.dot"), "digraph { a }").unwrap();
     fs::write(directory.path().join("b.json"), run(1, None)).unwrap();
-    let cases: [(&[&str], &str); 3] = [
-        (&["a.dot", "b.json"], "cannot compare a DOT chart with traces"),
-        (&["a.dot", "a.dot", "--root", "a"], "--root: charts are compared as a whole"),
-        (&["a.dot", "a.dot", "-o", "x.bmp"], "unknown file extension"),
+    let cases: [(&[&str], _); 3] = [
+        (
+            &["a.dot", "b.json"],
+            expect![
+                "raftlens: cannot compare a DOT chart with traces; `raftlens draw --chart a.dot --trace b.json` overlays them, and `raftlens check a.dot --trace b.json --source SRC` lists what differs"
+            ],
+        ),
+        (
+            &["a.dot", "a.dot", "--root", "a"],
+            expect!["raftlens: --root: charts are compared as a whole"],
+        ),
+        (
+            &["a.dot", "a.dot", "-o", "x.bmp"],
+            expect![
+                "raftlens: -o x.bmp: unknown file extension: use .svg, .png, .pdf, .dot or .mmd, or pass -f with a picture format"
+            ],
+        ),
     ];
     for (arguments, message) in cases {
         let output = diff(arguments, directory.path());
         let text = String::from_utf8(output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(2), "{text}");
-        assert!(text.contains(message), "{text}");
+        message.assert_eq(text.trim_end());
     }
 }
 
@@ -116,15 +132,12 @@ fn a_shorter_lease_is_one_table_of_read_modes_medium_test() {
 
     let output = diff(&["before/script.otlp.jsonl", "after/script.otlp.jsonl"], directory.path());
     let text = String::from_utf8(output.stdout).unwrap();
-    let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(
-        words.contains("100 1 - lease read 0 ns -> 0 ns 0 ns -> 0 ns 0 99 - ReadIndex, lease expired none -> 230 µs"),
-        "{text}"
-    );
-    assert!(words.contains("- quorum wait") && !text.contains('%'), "{text}");
-    assert!(
-        words.contains("99 of the 100 reads that could use the lease found it expired"),
-        "{text}"
-    );
+    expect![[r#"
+        100      1  - lease read                  0 ns -> 0 ns    0 ns -> 0 ns
+        0     99  - ReadIndex, lease expired  none -> 230 µs  none -> 230 µs"#]]
+    .assert_eq(&lines_with(&text, " -> "));
+    expect!["99 of the 100 reads that could use the lease found it expired: it was not renewed in the 7.00 ms"].assert_eq(&lines_with(&text, "100 reads"));
+    assert!(text.contains("- quorum wait") && !text.contains('%'), "{text}");
+
     assert!(text.lines().count() <= 28, "{text}");
 }

@@ -3,6 +3,9 @@
 use std::fs;
 use std::process::Output;
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
+
 use crate::program;
 
 fn draw(directory: &std::path::Path, args: &[&str]) -> Output {
@@ -42,10 +45,8 @@ fn macros_are_expanded_and_errors_name_their_line() {
     fs::write(path.join("bad.dot"), "digraph {\n  a -> b\n  a -> \n}\n").unwrap();
     let output = draw(path, &["bad.dot"]);
     let error = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(
-        error.contains("bad.dot: line 4, column 1: expected a node name or a subgraph, found `}`"),
-        "{error}"
-    );
+    expect!["raftlens: bad.dot: line 4, column 1: expected a node name or a subgraph, found `}`"]
+        .assert_eq(error.trim_end());
     let output = draw(path, &["log.dot", "--root", "x"]);
     assert_eq!(output.status.code(), Some(2));
 }
@@ -80,7 +81,8 @@ fn previous_layout_keeps_node_order_medium_test() {
     assert!(!order(&[&["new.dot", "--previous", "old.json"], &as_json[..]].concat()));
     let wide = draw(path, &["new.dot", "--aspect", "16:9", "--previous", "else.json", "-f", "svg"]);
     assert!(wide.status.success());
-    assert!(String::from_utf8_lossy(&wide.stderr).contains("has no node in common"));
+    expect!["raftlens: else.json: the previous layout has no node in common with this chart"]
+        .assert_eq(&lines_with(&program::stderr(&wide), "else.json"));
     // (arguments, exit code, what the message must say)
     let rows: [(&[&str], i32, &str); 8] = [
         (&["--previous", "prose.json"], 1, "prose.json"),
@@ -114,18 +116,14 @@ fn ignored_statements_are_reported_and_head_and_tail_labels_are_placed() {
     fs::write(directory.path().join("port.dot"), chart).unwrap();
     let output = draw(directory.path(), &["port.dot"]);
     let printed = String::from_utf8_lossy(&output.stderr);
-    let expected = [
-        "did you mean ranksep",
-        "{rank=same",
-        "no port \"hitch\"",
-        "compound=true",
-        "no such cluster",
-    ];
-    assert_eq!(printed.lines().count(), expected.len(), "{printed}");
-    assert!(
-        printed.lines().zip(expected).all(|(line, expected)| line.contains(expected)),
-        "{printed}"
-    );
+
+    expect![[r#"
+        raftlens: port.dot: unknown attribute "ranksap" is ignored; did you mean ranksep?
+        raftlens: port.dot: rankdir="TB" in "cluster_dock" is ignored, as in Graphviz: only the whole graph has a direction; {rank=same; a; b} puts nodes side by side
+        raftlens: port.dot: node "truck" has no port "hitch"; the edge attaches to the whole node
+        raftlens: port.dot: lhead="cluster_dock" is ignored: it needs compound=true on the graph
+        raftlens: port.dot: lhead="cluster_pier" is ignored: there is no such cluster
+    "#]].assert_eq(&printed);
     let svg = String::from_utf8_lossy(&output.stdout);
     assert!(svg.contains(">moored<") && svg.contains("Vec&lt;Crate&gt;<"), "{svg}");
     let x = |text: &str| -> f64 {

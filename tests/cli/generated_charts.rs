@@ -4,6 +4,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
+
+use crate::pictures::labels_with;
 use crate::program;
 
 /// Ten lease reads, three that ask for a quorum, and two on a follower.
@@ -103,9 +107,13 @@ fn a_log_gives_its_times_to_the_generated_chart() {
 
     let counts = calls(&svg);
     assert_eq!((counts["RaftKv::async_snapshot"], counts["LocalReader::redirect"]), (7, 0));
-    assert!(svg.contains("no data in the log") && svg.contains("lease.inspect(snapshot_at)"));
+    expect!["no data in the log"].assert_eq(&labels_with(&svg, "no data"));
+    assert!(svg.contains("lease.inspect(snapshot_at)"));
     assert!(!svg.contains("traversed"), "it has figures of another run");
-    assert!(messages.contains("the log has total times for RaftKv::async_snapshot"), "{messages}");
+    expect![
+        "raftlens: the log has total times for RaftKv::async_snapshot 7.00 ms; no data for 16 nodes"
+    ]
+    .assert_eq(&lines_with(&messages, "RaftKv::async_snapshot"));
 }
 
 #[test]
@@ -116,7 +124,7 @@ fn a_source_does_not_contradict_a_generated_chart_medium_test() {
         .unwrap();
 
     let (svg, messages) = draw(run.path(), "--chart inspect --source lib.rs");
-    assert!(messages.contains("--source does not check it"), "{messages}");
+    expect!["raftlens: inspect: generated from the reference store, so --source does not check it; `raftlens check` takes its recipe"].assert_eq(&lines_with(&messages, "--source"));
     assert!(calls(&svg).contains_key("Raft::in_lease") && !svg.contains("not in the code"));
 
     let with_source = draw(run.path(), "--chart inspect --source lib.rs --trace script.otlp.jsonl");

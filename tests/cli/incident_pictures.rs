@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
+use expect_test::expect;
 use raftlens_test_support::synthetic_services;
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::{Attribute, Span, TraceSet, Value};
@@ -114,7 +115,9 @@ fn a_timeline_counts_and_marks_the_failed_reads_medium_test() {
     assert!(failed.len() > 1, "the script has several errors");
 
     let heading = text_of(&svg, "heading");
-    assert!(heading.contains(&format!("{total} requests of this finding failed")), "{heading}");
+    let failures = heading.rsplit(". ").next().unwrap();
+    expect!["TOTAL requests of this finding failed: no_leader (34), leader_changed (17)"]
+        .assert_eq(&failures.replacen(&total.to_string(), "TOTAL", 1));
     for (error, reads) in &failed {
         assert!(heading.contains(&format!("{error} ({})", reads.len())), "{heading}");
     }

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::fs::File;
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use raftlens_test_support::workload::{Fault, Workload};
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{TraceId, TraceSet};
@@ -185,7 +187,9 @@ fn a_trace_that_exceeds_the_window_is_loaded_whole_medium_test() {
 fn an_unknown_trace_is_an_error_medium_test() {
     let arguments = [&["explain", INPUT, "feedfeedfeed"][..], &SMALL_WINDOW].concat();
     let (status, stderr) = with_input(services(1_000)).stderr(&arguments);
-    assert!(status == Some(1) && stderr.contains("trace feedfeedfeed not found"), "{stderr}");
+    assert_eq!(status, Some(1), "{stderr}");
+    expect!["raftlens: in.otlp.jsonl: trace feedfeedfeed not found"]
+        .assert_eq(&lines_with(&stderr, "feedfeedfeed"));
 }
 
 /// Writes the root spans to one file, and all other spans to another.

@@ -5,6 +5,9 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
+
 const HEADER: &str = "trace_id,span_id,parent_id,name,start_time,duration_ms\n";
 
 /// Returns the CSV rows of a trace: a chain of `depth` spans, each with 1 ms of self time.
@@ -111,7 +114,7 @@ fn a_damaged_file_of_a_directory_is_named_and_the_others_are_read_medium_test() 
     }
     let (_, stderr) =
         run(directory.path(), &["slow", "run", "--fail-if-slower-than", "run/2.otlp.pb"], "");
-    assert!(stderr.contains("--fail-if-slower-than: the report is partial"), "{stderr}");
+    expect!["raftlens: --fail-if-slower-than: the report is partial: run/1.otlp.pb: the OTLP protobuf ends at byte 64 before it is complete; 1 spans before it are intact (`raftlens convert --partial` extracts them); copy the file again, or wait until it is written; copy that file again, or remove it"].assert_eq(&lines_with(&stderr, "--fail-if-slower-than"));
 
     // Whoever names the file wants that one.
     let named = raftlens(directory.path(), &["slow", "run/1.otlp.pb", "run/2.otlp.pb"]).output();

@@ -3,6 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
+
 use crate::program;
 
 fn shop() -> PathBuf {
@@ -57,11 +60,11 @@ fn an_invalid_or_unrelated_index_is_reported() {
     };
     let foreign = draw(index.to_str().unwrap());
     assert!(foreign.status.success());
-    assert!(
-        program::stderr(&foreign).contains("covers no file of this source"),
-        "{}",
-        program::stderr(&foreign)
-    );
+    let note = lines_with(&program::stderr(&foreign), "index.scip");
+    expect![
+        "raftlens: --precise INDEX: the index covers no file of this source, so it has no effect"
+    ]
+    .assert_eq(&note.replace(index.to_str().unwrap(), "INDEX"));
     for wrong in ["broken.scip", "none.scip"] {
         let output = draw(wrong);
         assert_eq!(output.status.code(), Some(1), "{}", program::stderr(&output));

@@ -4,11 +4,12 @@
 
 use std::fs;
 
+use expect_test::expect;
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::{Attribute, Span, SpanId, Status, TraceId, TraceSet, Value};
 use tempfile::TempDir;
 
-use crate::pictures::texts;
+use crate::pictures::{labels_with, texts};
 use crate::program::stdout_of_line;
 
 const MILLISECOND_NS: u64 = 1_000_000;
@@ -151,7 +152,7 @@ fn a_step_that_only_some_reads_record_counts_those_and_roles_share_a_line() {
 
     assert!(elements(&svg, "box").contains(&"apply wait|5 of 50".to_owned()), "{svg}");
     assert!(elements(&svg, "row").iter().any(|row| row.starts_with("80.0 ms|80.0 ms|")), "{svg}");
-    assert_eq!(elements(&svg, "label"), ["on a follower: 30 · on the leader: 20"]);
+    expect!["on a follower: 30 · on the leader: 20"].assert_eq(&elements(&svg, "label").join("\n"));
 }
 
 #[test]
@@ -183,8 +184,11 @@ fn a_normal_read_in_the_trace_of_a_slow_one_is_not_of_the_finding() {
     });
 
     let svg = picture(&traces, "slow", "--picture call-flow -o map.svg");
-    assert!(svg.contains("this fault slowed 20 of 400 reads"), "{svg}");
-    assert!(svg.contains("20 reads waited here for 60.0 ms<"), "{svg}");
+    expect!["At 14:13:30.002-14:13:31.963 UTC, this fault slowed 20 of 400 reads. They took 61.0 ms on average, and normal ones 2.00 ms."].assert_eq(&labels_with(&svg, "20 of 400"));
+    expect![[r#"
+        20 reads waited here for 60.0 ms
+        the 20 reads of this finding: mean"#]]
+    .assert_eq(&labels_with(&svg, "20 reads"));
 }
 
 #[test]

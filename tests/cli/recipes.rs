@@ -4,6 +4,8 @@ use std::fs;
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use serde_json::{Value, json};
 
 const RAFTLENS: &str = env!("CARGO_BIN_EXE_raftlens");
@@ -66,6 +68,11 @@ impl Project {
     /// Runs a command that must exit with `code`, and returns all that it prints.
     #[track_caller]
     fn run(&self, code: i32, arguments: &str) -> String {
+        self.output(code, arguments).split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
+    /// As [`Project::run`], with the line breaks.
+    fn output(&self, code: i32, arguments: &str) -> String {
         let output = Command::new(RAFTLENS)
             .current_dir(&self.0)
             .args(arguments.split(' '))
@@ -73,7 +80,7 @@ impl Project {
             .unwrap();
         let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert_eq!(output.status.code(), Some(code), "{arguments}: {printed}");
-        printed.split_whitespace().collect::<Vec<_>>().join(" ")
+        printed
     }
 }
 
@@ -89,19 +96,18 @@ pub(crate) fn texts(svg: &str) -> Vec<String> {
 #[test]
 fn a_recipe_draws_what_it_names_with_links_to_the_lines() {
     let svg = Project::drawn().read("docs/ship.svg");
-    let expected = [
-        "Depot::ship",
-        "if fragile",
-        "Depot::ship",
-        "pick",
-        "pad",
-        "pad <glass> & {{#china}}",
-        "wrap",
-        "load",
-        "function",
-        "calls, in order of start",
-    ];
-    assert_eq!(texts(&svg), expected);
+    expect![[r#"
+        Depot::ship
+        if fragile
+        Depot::ship
+        pick
+        pad
+        pad <glass> & {{#china}}
+        wrap
+        load
+        function
+        calls, in order of start"#]]
+    .assert_eq(&texts(&svg).join("\n"));
     assert!(svg.contains("href=\"../src/lib.rs#L10\"") && !svg.contains("<script"));
 }
 
@@ -110,11 +116,7 @@ fn a_stated_edge_is_marked_and_leads_on() {
     let project = Project::new();
     let recipe = RECIPE.replace("\"load\"", "\"unload\"") + "groups = { Truck = [\"drive\"] }\n";
     project.write("docs/ship.toml", &recipe);
-    assert!(
-        project
-            .run(1, "draw docs")
-            .contains("ship.toml:3: no resolved call leads from the root to \"unload\"")
-    );
+    expect![[r#"raftlens: docs/ship.toml:3: no resolved call leads from the root to "unload"; remove it, or state the missing edge in a recipe: edges = [{ from = "..", to = "unload" }]"#]].assert_eq(&lines_with(&project.output(1, "draw docs"), "ship.toml:3"));
 
     project.write(
         "docs/ship.toml",
@@ -169,7 +171,8 @@ fn a_page_gets_one_image_per_recipe_and_reads_the_source_once() {
         .replace("> ```\n", "> ```\n>\n> ![Depot::ship](a-Depot_ship.svg)\n")
         .replace("-->\n", "-->\n\n![Depot::ship](a-Depot_ship-2.svg)\n\n");
     assert_eq!(project.read("docs/a.md"), linked);
-    assert!(project.run(0, "draw docs").contains("2 charts up to date"));
+    expect!["raftlens: 2 charts up to date"]
+        .assert_eq(&lines_with(&project.output(0, "draw docs"), "2 charts"));
 
     project.write("src/lib.rs", &SOURCE.replace("pick", "fetch"));
     project.run(0, "check docs --fix");
@@ -184,29 +187,65 @@ fn a_wrong_recipe_names_its_line_and_overwrites_nothing_medium_test() {
         (
             "\"pick\"",
             "\"pikc\"",
-            ":11: nothing below the root is named \"pikc\"; similar names: Depot::pick",
+            expect![[
+                r#"raftlens: docs/a.md:11: nothing below the root is named "pikc"; similar names: Depot::pick, Depot::pad, Depot::ship, lift, Depot::load"#
+            ]],
         ),
-        ("::ship", "::shp", ":10: no function is named \"Depot::shp\"; similar names: Depot::ship"),
-        ("show", "shwo", ":11: unknown key `shwo`; similar keys: show"),
-        ("{ pad", "{ lift", ":12: \"lift\" is not in the chart"),
-        ("{ pad", "{ Depot::pad", "needs quotes"),
-        ("../src", "../lib", ":9: cannot read lib"),
-        ("notes", "width = 9\nnotes", ":12: `width` must be from 320"),
-        ("notes", "trace = \"none.json\"\nnotes", ":12: "),
+        (
+            "::ship",
+            "::shp",
+            expect![[
+                r#"raftlens: docs/a.md:10: no function is named "Depot::shp"; similar names: Depot::ship, Depot::pad, Depot::pick, Depot::weigh, Depot::load"#
+            ]],
+        ),
+        (
+            "show",
+            "shwo",
+            expect![
+                "raftlens: docs/a.md:11: unknown key `shwo`; similar keys: show, source, source-url, heat, hide"
+            ],
+        ),
+        (
+            "{ pad",
+            "{ lift",
+            expect![[
+                r#"raftlens: docs/a.md:12: "lift" is not in the chart; add it to `show` or `expand`, or use one of: Depot::load, Depot::pick, Depot::ship, Depot::pad, wrap"#
+            ]],
+        ),
+        (
+            "{ pad",
+            "{ Depot::pad",
+            expect![
+                "raftlens: docs/a.md:12: invalid unquoted key, expected letters, numbers, `-`, `_`; a name with `::` needs quotes"
+            ],
+        ),
+        ("../src", "../lib", expect!["raftlens: docs/a.md:9: cannot read lib: ENOENT"]),
+        (
+            "notes",
+            "width = 9\nnotes",
+            expect!["raftlens: docs/a.md:12: `width` must be from 320 to 4000 pixels"],
+        ),
+        (
+            "notes",
+            "trace = \"none.json\"\nnotes",
+            expect!["raftlens: docs/a.md:12: cannot open docs/none.json: ENOENT"],
+        ),
     ];
     for (old, new, expected) in rows {
         let page =
             format!("```raftlens\n{RECIPE}```\n\n```raftlens\n{}```\n", RECIPE.replace(old, new));
         project.write("docs/a.md", &page);
-        let error = project.run(1, "draw docs");
-        assert!(error.contains("docs/a.md:") && error.contains(expected), "{error}");
+        let error = lines_with(&project.output(1, "draw docs"), "docs/a.md:");
+        // The text of an I/O error depends on the system.
+        let missing_file = fs::read(project.0.path().join("none")).unwrap_err().to_string();
+        expected.assert_eq(&error.replace(&missing_file, "ENOENT"));
         assert_eq!(project.read("docs/a.md"), page);
         assert_eq!(fs::read_dir(project.0.path().join("docs")).unwrap().count(), 1);
     }
 
     project.write("docs/a.md", &format!("```raftlens\n{RECIPE}```\n\n![Logo](logo.svg)\n"));
     project.write("docs/logo.svg", "<svg/>");
-    assert!(project.run(1, "draw docs").contains("logo.svg is not a chart of raftlens"));
+    expect!["raftlens: docs/a.md:2: docs/logo.svg is not a chart of raftlens, and would be overwritten; delete it or use another name"].assert_eq(&lines_with(&project.output(1, "draw docs"), "logo.svg"));
 }
 
 #[test]
@@ -298,7 +337,8 @@ fn a_map_with_two_roots_is_saved_drawn_and_checked() {
     project.run(0, "check stock.toml");
 
     project.write("src/lib.rs", &SOURCE.replace("self.stock += n;", "drop(n);"));
-    assert!(project.run(1, "check stock.toml").contains("Depot.stock is no longer a step"));
+    expect!["stock.toml:1: gone: in Depot::weigh, Depot.stock is no longer a step (src/lib.rs:12)"]
+        .assert_eq(&lines_with(&project.output(1, "check stock.toml"), "Depot.stock"));
 }
 
 #[test]
@@ -306,8 +346,11 @@ fn fix_renames_only_names_and_only_if_the_body_is_the_same() {
     let project = Project::drawn();
     let picture = project.read("docs/ship.svg");
     project.write("src/lib.rs", &SOURCE.replace("pad", "pads").replace("-= wrap", "+= wrap"));
-    let report = project.run(1, "check docs --fix");
-    assert!(report.contains("gone: in Depot::ship, Depot::pad is no longer a step"), "{report}");
+    let report = project.output(1, "check docs --fix");
+    expect![
+        "docs/ship.toml:1: gone: in Depot::ship, Depot::pad is no longer a step (src/lib.rs:4)"
+    ]
+    .assert_eq(&lines_with(&report, "gone:"));
     assert_eq!(
         (&*project.read("docs/ship.toml"), project.read("docs/ship.svg")),
         (RECIPE, picture)

@@ -1,8 +1,11 @@
 //! What `draw`, `slow` and `explain` make of the polls and the losses that the flight recorder states.
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
 
+use crate::pictures::labels_with;
 use crate::sandbox::Sandbox;
 
 const MS: u64 = 1_000_000;
@@ -60,10 +63,14 @@ fn write(spans: Vec<Span>) -> Sandbox {
 
 /// Runs a command on the file, and returns all that it prints, with single spaces.
 fn run(sandbox: &Sandbox, line: &str) -> String {
+    output(sandbox, line).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// As [`run`], with the line breaks.
+fn output(sandbox: &Sandbox, line: &str) -> String {
     let words = Vec::from_iter(line.split(' ').chain(["t.jsonl"]));
     let output = sandbox.command(&words).output().unwrap();
-    let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    printed.split_whitespace().collect::<Vec<_>>().join(" ")
+    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
 }
 
 fn assert_has(text: &str, parts: &[&str]) {
@@ -162,13 +169,15 @@ fn dropped_spans_and_requests_are_named_and_a_full_dump_is_no_sample() {
         }]
     });
 
-    let report = run(&sandbox, "slow");
+    let report = output(&sandbox, "slow");
     assert!(report.starts_with("100 requests"), "{report}");
-    assert_has(&report, &["no room for 7 requests", "lost at least 40 spans"]);
-    assert_has(
-        &run(&sandbox, "draw --format dot"),
-        &["Incomplete: the recorder dropped 7 requests, and at least 40"],
-    );
+    expect!["warning: the recorder had no room for 7 requests, which no figure counts"]
+        .assert_eq(&lines_with(&report, "7 requests"));
+    expect!["warning: request lost at least 40 spans or events, whose time looks like self time"]
+        .assert_eq(&lines_with(&report, "40 spans"));
+    expect![[r#"
+        Incomplete: the recorder dropped 7 requests, and at least 40 spans or events
+        raftlens: warning: the recorder had no room, and dropped 7 requests, and at least 40 spans or events"#]].assert_eq(&labels_with(&output(&sandbox, "draw --format dot"), "7 requests"));
 }
 
 #[test]

@@ -4,6 +4,8 @@ use std::collections::{BTreeSet, HashMap};
 use std::fs;
 use std::path::Path;
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use raftlens_tracer::model::{Span, SpanId, TraceSet};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -194,5 +196,6 @@ fn the_details_of_a_retried_read_have_its_error() {
 
     let details = raftlens(directory.path(), "explain run/script.otlp.jsonl --verbose");
 
-    assert!(details.contains("the client retried after an error: stopped"), "{details}");
+    expect!["retries, errors              the client retried after an error: stopped"]
+        .assert_eq(&lines_with(&details, ": stopped"));
 }

@@ -4,6 +4,8 @@ use std::fs;
 use std::ops::Range;
 use std::path::Path;
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use raftlens_tracer::analysis::{Analysis, Options};
 use raftlens_tracer::internal::show::request_view::{ActivationKind, Emphasis, RequestView};
 use raftlens_tracer::model::{
@@ -146,7 +148,8 @@ fn a_read_shows_the_fsync_of_another_trace_and_a_late_ack() {
     recording.raft(1, "raft.persist", None, 999_000..1_030_000);
     recording.follower_read(1_000_000, 30_000);
     let diagram = recording.diagram();
-    assert_eq!(diagram.title, "Slow Raft log fsync on store 1: 30.0 ms of this 30.7 ms read");
+    expect!["Slow Raft log fsync on store 1: 30.0 ms of this 30.7 ms read"]
+        .assert_eq(&diagram.title);
     assert_eq!(names(&diagram), ["store 3", "store 1", "store 2"]);
     let causes = diagram.activations.iter().filter(|bar| bar.emphasis == Emphasis::Finding);
     let causes: Vec<_> = causes.map(|bar| (bar.lifeline, bar.kind, &*bar.label.text)).collect();
@@ -190,8 +193,16 @@ fn repeated_calls_are_one_loop() {
     assert!(diagram.title.starts_with("N+1: shop SELECT items"), "{}", diagram.title);
     assert_eq!(names(&diagram), ["gateway", "shop", "postgresql"]);
     assert_eq!((diagram.messages.len(), diagram.loops.len()), (4, 1));
-    assert!(accented(&svg(&diagram)).contains("40 calls, 80.0 ms in total"));
-    assert!(mermaid(&diagram).contains("loop 40 sequential calls\n  p1->>p2: SELECT items ×40\n"));
+    expect![[r#"
+        postgresql
+        40 calls, 80.0 ms in total"#]]
+    .assert_eq(&accented(&svg(&diagram)));
+    let mermaid = mermaid(&diagram);
+    let lines = mermaid.lines().map(str::trim).skip_while(|line| !line.starts_with("loop "));
+    expect![[r#"
+        loop 40 sequential calls
+        p1->>p2: SELECT items ×40"#]]
+    .assert_eq(&Vec::from_iter(lines.take(2)).join("\n"));
     assert_legible(&svg(&diagram));
 }
 
@@ -303,7 +314,8 @@ fn explain_and_draw_give_the_same_sequence_long_test() {
     }
     let refused = program::run_line(directory.path(), "explain missing.jsonl -o why.dot");
     assert_eq!(refused.status.code(), Some(2));
-    assert!(String::from_utf8_lossy(&refused.stderr).contains(".svg, .png, .pdf or .mmd"));
+    expect!["raftlens: -o why.dot: a sequence diagram is written as .svg, .png, .pdf or .mmd"]
+        .assert_eq(&lines_with(&program::stderr(&refused), ".mmd"));
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use expect_test::expect;
 use raftlens_test_support::workload::{Fault, Workload};
 use raftlens_tracer::format::Format;
 
@@ -94,7 +95,9 @@ fn draw_selects_by_service_and_reports_its_file() {
     let dot = sandbox.stdout(&["draw", "both.csv", "--service", "bank", "-f", "dot"]);
     assert!(dot.contains("pay") && !dot.contains("cart"), "{dot}");
     let (status, error) = sandbox.stderr(&["draw", "both.csv", "--service", "bnak"]);
-    assert!(status == Some(1) && error.contains("services in the input: bank, shop"), "{error}");
+    assert_eq!(status, Some(1), "{error}");
+    expect!["raftlens: --service: no trace matches; services in the input: bank, shop"]
+        .assert_eq(error.trim_end());
     let (_, notes) = sandbox.stderr(&["draw", "cart.csv", "-o", "cart.svg"]);
     assert!(notes.ends_with("raftlens: wrote cart.svg\n"), "{notes}");
 }

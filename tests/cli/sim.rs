@@ -5,6 +5,11 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
+
+use crate::pictures::labels_with;
+
 fn raftlens(directory: &Path, line: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
     command.args(line.split_whitespace()).current_dir(directory);
@@ -165,13 +170,14 @@ fn a_stale_read_is_drawn_although_no_client_saw_the_newer_value() {
 
     let reported = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{reported}{}", text(&output.stderr));
-    assert!(
-        reported.contains("stale read of k: n1 returned v1, but n2 had applied v2"),
-        "{reported}"
-    );
-    assert!(reported.contains("-> linearizable, but not sound"), "{reported}");
+    expect![[r#"
+        -> written
+        -> v1, by lease_local
+        -> violation of linearizability: stale read of k: n1 returned v1, but n2 had applied v2 (index 8 of region 1) 16.695 ms before the read began
+        -> linearizable, but not sound"#]].assert_eq(&lines_with(&reported, "->"));
+
     let picture = fs::read_to_string(directory.path().join("found/violation.svg")).unwrap();
-    assert!(picture.contains("the read misses this write"));
+    expect!["the read misses this write"].assert_eq(&labels_with(&picture, "misses"));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Charts of spans in the CLI: the library's chart, an author's options and recipes, `check` and `diff`.
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use raftlens_tracer::format::Format;
 use raftlens_tracer::internal::model::profile::inferred_link;
 use raftlens_tracer::model::{
@@ -54,9 +56,15 @@ pub(crate) fn with_trace(steps: &[Step]) -> Sandbox {
 
 /// Runs a command, and returns its exit code and all that it prints.
 pub(crate) fn run(sandbox: &Sandbox, line: &str) -> (i32, String) {
+    let (code, printed) = output(sandbox, line);
+    (code, printed.split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
+/// As [`run`], with the line breaks.
+pub(crate) fn output(sandbox: &Sandbox, line: &str) -> (i32, String) {
     let output = sandbox.command(&Vec::from_iter(line.split(' '))).output().unwrap();
     let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    (output.status.code().unwrap(), printed.split_whitespace().collect::<Vec<_>>().join(" "))
+    (output.status.code().unwrap(), printed)
 }
 
 /// Returns the edges of a DOT file as `tail>head`.
@@ -101,8 +109,10 @@ fn hide_gives_callees_to_the_caller_and_show_draws_only_its_steps() {
 
     let (code, printed) = run(&sandbox, "draw t.jsonl --show uplaod");
     assert!(code == 2 && printed.contains("similar names: upload"), "{printed}");
-    assert!(run(&sandbox, "draw t.jsonl --hide rerty").1.contains("warning: no step is named"));
-    assert!(run(&sandbox, "draw t.jsonl --hide *").1.contains("every step is hidden"));
+    expect![[r#"raftlens: warning: no step is named "rerty", so it is not hidden"#]]
+        .assert_eq(&lines_with(&output(&sandbox, "draw t.jsonl --hide rerty").1, "warning"));
+    expect!["raftlens: every step is hidden; a name also matches a module or a service"]
+        .assert_eq(&run(&sandbox, "draw t.jsonl --hide *").1);
 }
 
 #[test]
@@ -155,19 +165,24 @@ fn check_fails_on_a_new_or_lost_call_and_not_on_other_times_or_lines_medium_test
 
     let check = |steps: &[Step]| {
         sandbox.write("t.jsonl", &requests(steps, 50), Format::OtlpJsonLines);
-        run(&sandbox, "check flow.toml")
+        output(&sandbox, "check flow.toml")
     };
 
     // The import now has most of the time, so another five steps would be drawn.
     let mut slower = ORDER;
     slower.iter_mut().take(4).for_each(|step| step.3 += 900);
-    assert_eq!(check(&slower), (0, "flow.toml:1: flow.svg matches the trace".to_owned()));
+    let (code, printed) = check(&slower);
+    assert_eq!(code, 0, "{printed}");
+    expect!["flow.toml:1: flow.svg matches the trace"].assert_eq(printed.trim_end());
 
     let (code, printed) = check(&ORDER[..6]);
-    assert!(code == 1 && printed.contains("gone: retry no longer calls upload"), "{printed}");
+    assert_eq!(code, 1, "{printed}");
+    expect!["flow.toml:1: gone: retry no longer calls upload"]
+        .assert_eq(&lines_with(&printed, "upload"));
 
     let (code, printed) = check(&[&ORDER[..], &[("audit", Some(0), 0, 100)]].concat());
-    assert!(code == 1 && printed.contains("new: order now calls audit"), "{printed}");
+    assert_eq!(code, 1, "{printed}");
+    expect!["flow.toml:1: new: order now calls audit"].assert_eq(&lines_with(&printed, "audit"));
     assert_eq!(run(&sandbox, "check flow.toml --fix").0, 0);
     assert_eq!(run(&sandbox, "check flow.toml").0, 0);
 
@@ -256,9 +271,9 @@ fn slow_gives_no_share_to_a_linked_task_that_outlives_its_request() {
 
     let sandbox = Sandbox::new();
     sandbox.write("t.jsonl", &traces, Format::OtlpJsonLines);
-    let (_, printed) = run(&sandbox, "slow t.jsonl");
+    let (_, printed) = output(&sandbox, "slow t.jsonl");
     assert!(printed.starts_with("30 requests") && !printed.contains("notify"), "{printed}");
-    assert!(printed.contains("30 requests with async work after the response"), "{printed}");
+    expect!["raftlens: warning: 30 requests with async work after the response (15.0 s total, not counted); `raftlens explain TRACE_ID` shows it for one of them"].assert_eq(&lines_with(&printed, "warning"));
 }
 
 #[test]
@@ -279,11 +294,9 @@ fn slow_compares_no_slices_that_cannot_be_paired() {
 fn show_says_that_it_leaves_out_a_path() {
     let sandbox = with_trace(&ORDER);
     let (code, printed) =
-        run(&sandbox, "draw t.jsonl --show retry,import,export --max-nodes 4 --format dot");
-    assert!(
-        code == 0 && printed.contains("some paths to the steps to show do not fit"),
-        "{printed}"
-    );
+        output(&sandbox, "draw t.jsonl --show retry,import,export --max-nodes 4 --format dot");
+    assert_eq!(code, 0, "{printed}");
+    expect!["raftlens: warning: some paths to the steps to show do not fit; hide a step, or raise max-nodes"].assert_eq(&lines_with(&printed, "warning"));
     assert!(printed.contains("(+1 more)"), "{printed}");
 }
 
@@ -383,8 +396,5 @@ fn spans_of_other_files_are_reported_before_the_source_is_read() {
 
     let (code, said) = sandbox.stderr(&["draw", "spans.json", "--source", ".", "-o", "a.svg"]);
     assert_eq!(code, Some(0));
-    assert!(
-        said.lines().next().unwrap().contains("none of their files, such as \"shop/order.py\""),
-        "{said}"
-    );
+    expect![[r#"raftlens: warning: no span can be placed in the source: it has none of their files, such as "shop/order.py"; pass the Rust crate that made them"#]].assert_eq(said.lines().next().unwrap());
 }

@@ -1,10 +1,12 @@
 //! The options and recipe keys of a chart in columns, and the stored pictures of the forms before it.
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Attribute, Value};
 
 use crate::sandbox::Sandbox;
-use crate::span_charts::{ORDER, Step, requests, run, with_trace};
+use crate::span_charts::{ORDER, Step, output, requests, run, with_trace};
 
 /// Returns the x of each node of an SVG.
 fn lefts(svg: &str) -> Vec<&str> {
@@ -94,9 +96,12 @@ fn beyond_the_depth_of_its_tree_draw_names_the_limit() {
 
     let sandbox = Sandbox::new();
     sandbox.write("t.jsonl", &traces, Format::OtlpJsonLines);
-    let (code, printed) = run(&sandbox, "draw t.jsonl -o f.svg");
-    assert!(code == 0 && printed.contains("limit of 500 levels"), "{printed}");
-    assert!(printed.contains("left out at least"), "{printed}");
+    let (code, printed) = output(&sandbox, "draw t.jsonl -o f.svg");
+    assert_eq!(code, 0, "{printed}");
+    expect![[r#"
+        raftlens: warning: the chart is incomplete: beyond the limit of 500 levels of calls, spans are counted as `all further spans`
+        raftlens: left out at least 429 steps; to choose the steps for --show, see `raftlens draw t.jsonl --outline`
+        raftlens: wrote f.svg"#]].assert_eq(&lines_with(&printed, "raftlens:"));
 }
 
 #[test]
@@ -108,11 +113,14 @@ fn a_released_picture_of_raft_reads_passes_until_a_stage_is_gone_medium_test() {
     sandbox.write_text("reads.toml", include_str!("stored_chart/reads.toml"));
     sandbox.write_text("reads.svg", include_str!("stored_chart/reads.svg"));
 
-    let (code, printed) = run(&sandbox, "check reads.toml");
-    assert!(code == 0 && printed.contains("\"response\" is no recorded step"), "{printed}");
+    let (code, printed) = output(&sandbox, "check reads.toml");
+    assert_eq!(code, 0, "{printed}");
+    expect![[r#"raftlens: reads.toml:1: "response" is no recorded step, so it is not drawn; the map of the reads has every wait"#]].assert_eq(&lines_with(&printed, "\"response\""));
 
     let trace = sandbox.read_text("run/seed-1.otlp.jsonl");
     sandbox.write_text("run/seed-1.otlp.jsonl", &trace.replace("Peer::propose", "Peer::submit"));
-    let (code, printed) = run(&sandbox, "check reads.toml");
-    assert!(code == 1 && printed.contains("no longer has Peer::propose"), "{printed}");
+    let (code, printed) = output(&sandbox, "check reads.toml");
+    assert_eq!(code, 1, "{printed}");
+    expect!["reads.toml:1: gone: the trace no longer has Peer::propose"]
+        .assert_eq(&lines_with(&printed, "Peer::propose"));
 }

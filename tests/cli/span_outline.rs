@@ -1,10 +1,12 @@
 //! The three steps of an author: the first chart, the outline, and `--show`.
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Attribute, Value};
 
 use crate::sandbox::Sandbox;
-use crate::span_charts::{ORDER, Step, edges, requests, run, with_trace};
+use crate::span_charts::{ORDER, Step, edges, output, requests, run, with_trace};
 
 /// Returns the rows of an outline: whether each is marked, and its name with its indentation.
 fn rows(outline: &str) -> Vec<(bool, &str)> {
@@ -162,8 +164,22 @@ fn a_released_picture_with_wrappers_and_recursion_passes_until_its_calls_change(
     assert_eq!(code, 0, "{printed}");
 
     sandbox.write_text("pack.json", &trace.replace("emit", "flush"));
-    for recipe in ["all.toml", "show.toml"] {
-        let (code, printed) = run(&sandbox, &format!("check {recipe}"));
-        assert!(code == 1 && printed.contains("no longer calls pack::run::emit"), "{printed}");
+    for (recipe, expected) in [
+        (
+            "all.toml",
+            expect![[r#"
+        all.toml:1: gone: pack::run::build no longer calls pack::run::emit
+        all.toml:1: gone: pack::run::emit no longer calls pack::run::write"#]],
+        ),
+        (
+            "show.toml",
+            expect![[r#"
+        show.toml:1: gone: pack::run::build no longer calls pack::run::emit
+        show.toml:1: gone: pack::run::emit no longer calls pack::run::write"#]],
+        ),
+    ] {
+        let (code, printed) = output(&sandbox, &format!("check {recipe}"));
+        assert_eq!(code, 1, "{printed}");
+        expected.assert_eq(&lines_with(&printed, "pack::run::emit"));
     }
 }

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
+use expect_test::expect;
 use raftlens_cluster::{ClusterConfig, ReadFrom, StoreId};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
@@ -11,6 +12,7 @@ use rand::{RngExt as _, SeedableRng as _};
 use serde_json::Value;
 
 use crate::own_runs::raftlens;
+use crate::pictures::labels_with;
 use crate::program;
 
 const LOAD: &str = "elect n1\nw: repeat 25ms for 600ms write leader k";
@@ -102,7 +104,9 @@ fn a_converted_script_gives_the_recorded_reads_and_a_change_its_map_medium_test(
 
     raftlens(directory.path(), &format!("slow {SPANS} --what-if read=leader -o map.svg"));
     let map = fs::read_to_string(directory.path().join("map.svg")).unwrap();
-    assert!(map.contains("before and after read=leader") && map.contains(">60 → 0<"), "{map}");
+    expect!["The replay, before and after read=leader"]
+        .assert_eq(&labels_with(&map, "read=leader"));
+    assert!(map.contains(">60 → 0<"), "{map}");
 }
 
 #[test]

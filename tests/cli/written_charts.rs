@@ -6,6 +6,8 @@ mod unread_code;
 use std::fs;
 use std::process::{Command, Output};
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -289,13 +291,10 @@ fn only_a_name_that_is_written_as_code_can_be_missing() {
     let result = Project::new().in_source(
         "  bake --> a[Let it rise] & b{is_golden} & Timer\n  bake --> load_trays & glaze_buns",
     );
-    assert_eq!(
-        remarks(&result, "faults"),
-        [
-            "3: node load_trays is not in the code; was it renamed to load_tray in lib.rs?",
-            "3: node glaze_buns is not in the code; correct or remove it",
-        ]
-    );
+    expect![[r#"
+        3: node load_trays is not in the code; was it renamed to load_tray in lib.rs?
+        3: node glaze_buns is not in the code; correct or remove it"#]]
+    .assert_eq(&remarks(&result, "faults").join("\n"));
 }
 
 #[test]
@@ -304,10 +303,8 @@ fn a_label_may_start_with_its_function() {
         Project::new().in_source("  a[load_tray fills it] --> b[glaze_buns makes them shine]");
 
     assert_eq!(result["boxes"], 1);
-    assert_eq!(
-        remarks(&result, "faults"),
-        ["2: node glaze_buns makes them shine is not in the code; correct or remove it"]
-    );
+    expect!["2: node glaze_buns makes them shine is not in the code; correct or remove it"]
+        .assert_eq(&remarks(&result, "faults").join("\n"));
 }
 
 #[test]
@@ -336,11 +333,10 @@ fn only_a_fully_resolved_caller_contradicts_an_edge() {
         remarks(&project.in_source(&format!("  bake --> preheat & load_tray\n  {edge}")), "faults")
     };
 
-    assert_eq!(
-        faults("load_tray --> sweep"),
-        ["3: edge load_tray -> sweep has no call in the code"]
-    );
-    assert_eq!(faults("load_tray --> bake"), ["3: edge load_tray -> bake has no call in the code"]);
+    expect!["3: edge load_tray -> sweep has no call in the code"]
+        .assert_eq(&faults("load_tray --> sweep").join("\n"));
+    expect!["3: edge load_tray -> bake has no call in the code"]
+        .assert_eq(&faults("load_tray --> bake").join("\n"));
     assert_eq!(faults("sweep --> Mixer_clean"), [""; 0]);
     assert_eq!(faults("do_chores --> wash_up"), [""; 0]);
     assert_eq!(faults("load_tray -->|returns| bake"), [""; 0]);
@@ -398,10 +394,8 @@ fn a_page_keeps_the_lines_of_its_later_charts() {
     let line = page.lines().position(|line| line.contains("print_slip -> check_card")).unwrap() + 1;
     let output = project.run(&["check", "README.md", "--trace", "run.json"]);
     let report = stderr(&output);
-    assert!(
-        report.contains(&format!("README.md:{line}: warning: edge print_slip -> check_card")),
-        "{report}"
-    );
+    let warning = lines_with(&report, &format!("README.md:{line}: "));
+    expect!["raftlens: README.md:19: warning: edge print_slip -> check_card is unknown: in this trace, check_card runs only below POST /loans"].assert_eq(&warning);
 }
 
 #[test]
@@ -477,7 +471,7 @@ fn a_broken_block_fails_its_page_and_hides_no_other_chart() {
     let output = project.run(&["check", "README.md", "--trace", "run.json"]);
     assert_eq!(output.status.code(), Some(1));
     assert!(String::from_utf8(output.stderr).unwrap().contains("README.md: line 3"));
-    assert!(String::from_utf8(output.stdout).unwrap().contains("5 nodes and 4 edges match"));
+    expect!["README.md:7: confirmed: 5 nodes and 4 edges match the trace; unknown: 1 node and 1 edge; no mismatches"].assert_eq(&lines_with(&String::from_utf8(output.stdout).unwrap(), "5 nodes"));
 }
 
 #[test]

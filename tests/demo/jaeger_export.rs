@@ -8,6 +8,8 @@ use std::path::Path;
 use std::process::{Command, Output};
 use std::sync::OnceLock;
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use raftlens_tracer::format::Format;
 use raftlens_tracer::internal::format;
 use raftlens_tracer::internal::model::view::SpanView as _;
@@ -201,7 +203,9 @@ fn two_reads_are_compared_by_their_waits_medium_test() {
     let output = command.args(files).current_dir(folder).output().unwrap();
     let told = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "they differ: {}", program::stderr(&output));
-    assert!(told.starts_with("the second read took"), "{told}");
+    // The figures depend on the run.
+    expect!["the second read took "]
+        .assert_eq(told.split(|it: char| it.is_ascii_digit()).next().unwrap());
     assert!(told.contains("wait state"), "{told}");
 }
 
@@ -259,9 +263,22 @@ fn viewer_limitations_are_reported() {
         "spans": [span(1, 2), span(2, 1)],
     }] }] });
     fs::write(folder.path().join("ring.json"), ring.to_string()).unwrap();
-    for output in ["out.jaeger.json", "out.otlp.json"] {
+    for (output, warning) in [
+        (
+            "out.jaeger.json",
+            expect![
+                "raftlens: out.jaeger.json: 1 trace has no root: a viewer shows an empty page; see trace 000000000000000000000000000000aa"
+            ],
+        ),
+        (
+            "out.otlp.json",
+            expect![
+                "raftlens: out.otlp.json: 1 trace has no root: a viewer shows an empty page; see trace 000000000000000000000000000000aa"
+            ],
+        ),
+    ] {
         let told =
             program::stderr(&raftlens(folder.path(), &["convert", "ring.json", "-o", output]));
-        assert!(told.contains("1 trace has no root") && told.contains("aa"), "{told}");
+        warning.assert_eq(&lines_with(&told, "root"));
     }
 }

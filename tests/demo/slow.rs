@@ -3,6 +3,8 @@
 use std::fs;
 use std::process::{Command, Output};
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use serde_json::{Value, json};
 
 use crate::program;
@@ -136,7 +138,11 @@ fn two_files_in_two_formats_are_one_input() {
     assert_eq!(warnings(&output), "");
     // The server half alone is reported as incomplete.
     let output = program::run(folder.path(), &["slow", "back.json"]);
-    assert!(warnings(&output).contains("the input may be incomplete"));
+    expect![[r#"
+        raftlens: back.json: 1 span without a parent in the input (orphans); it may be incomplete
+        raftlens: warning: 1 request without a root span; the input may be incomplete
+    "#]]
+    .assert_eq(&warnings(&output));
     assert!(text(&output).contains("work"));
 }
 
@@ -146,13 +152,18 @@ fn what_if_says_what_would_be() {
     fs::write(folder.path().join("stages.json"), STAGES).unwrap();
     let told =
         text(&program::run(folder.path(), &["slow", "stages.json", "--what-if", "two=-20us"]));
-    assert!(told.contains("if two took 20.0 µs less (1 of 1 request affected)"), "{told}");
+    expect![
+        "if two took 20.0 µs less (1 of 1 request affected), by arithmetic on the recorded times:"
+    ]
+    .assert_eq(&lines_with(&told, "if two"));
     assert!(told.contains("p99 100 µs -> 80.0 µs (-20%)"), "{told}");
     let asked = ["slow", "stages.json", "--what-if", "two=-20us", "--json"];
     let found = json_of(&program::run(folder.path(), &asked));
     assert_eq!(found["what_if"][0]["after"]["p99_ns"], 80_000);
     let output = program::run(folder.path(), &["slow", "stages.json", "--what-if", "five=-50%"]);
-    assert!(warnings(&output).contains("--what-if five: no such operation"));
+    expect![[r#"
+        raftlens: warning: --what-if five: no such operation on a critical path; --verbose lists them
+    "#]].assert_eq(&warnings(&output));
     let output = program::run(folder.path(), &["slow", "stages.json", "--what-if", "five"]);
     assert_eq!(output.status.code(), Some(2));
 }
@@ -181,8 +192,10 @@ fn the_time_of_all_reads_is_told_when_asked_medium_test() {
     copy_demo_output(folder.path());
     let arguments = ["slow", "traces.otlp.jsonl", "--totals", "--what-if", "quorum=-100%"];
     let told = text(&program::run(folder.path(), &arguments));
-    assert!(told.contains("time of all reads, by wait state"), "{told}");
-    assert!(told.contains("if quorum took 100% less"), "{told}");
+    expect!["time of all reads, by wait state:"].assert_eq(&lines_with(&told, "all reads"));
+    // The figures in parentheses depend on the run.
+    expect!["if quorum took 100% less"]
+        .assert_eq(lines_with(&told, "if quorum").split(" (").next().unwrap());
 }
 
 #[test]
@@ -256,7 +269,9 @@ fn a_trace_need_not_be_named_in_full() {
     fs::write(folder.path().join("trace.json"), zipkin(&spans)).unwrap();
     let alone = text(&program::run(folder.path(), &["explain", "trace.json", "--verbose"]));
     assert!(alone.starts_with("trace 4bff"), "{alone}");
-    assert!(alone.contains("the slowest of 2 traces") && alone.contains("GET /cart"), "{alone}");
+    expect!["above is the slowest of 2 traces; the next slowest are:"]
+        .assert_eq(&lines_with(&alone, "2 traces"));
+    assert!(alone.contains("GET /cart"), "{alone}");
     let short = text(&program::run(folder.path(), &["explain", "trace.json", "4bf92f35"]));
     assert!(short.starts_with("trace 4bf92f35") && !short.contains("slowest of"), "{short}");
     let output = program::run(folder.path(), &["explain", "trace.json", "4bf"]);
@@ -272,13 +287,9 @@ fn a_trace_with_two_beginnings_is_told_whole() {
     let spans = [(7, 1, 0, "GET /cart", 0, 5_000), (7, 3, 99, "POST bank", 6_000, 894_000)];
     fs::write(folder.path().join("trace.json"), zipkin(&spans)).unwrap();
     let told = text(&program::run(folder.path(), &["explain", "trace.json"]));
-    for words in [
-        "the trace took 900 ms and has 2 root spans",
-        "shop POST bank   894 ms",
-        "not shown: 1 of up to 5.00 ms",
-    ] {
-        assert!(told.contains(words), "{words} is not in\n{told}");
-    }
+    expect!["note: the trace took 900 ms and has 2 root spans; not shown: 1 of up to 5.00 ms"]
+        .assert_eq(&lines_with(&told, "900 ms"));
+    assert!(told.contains("shop POST bank   894 ms"), "{told}");
 }
 
 #[test]
@@ -287,7 +298,9 @@ fn work_behind_the_end_of_its_root_is_followed_or_said() {
     let begun = [(7, 1, 0, "accept", 0, 1), (7, 2, 1, "process", 10, 3_000_000)];
     fs::write(folder.path().join("begun.json"), zipkin(&begun)).unwrap();
     let told = text(&program::run(folder.path(), &["explain", "begun.json"]));
-    assert!(told.contains("accept   3.00 s") && told.contains("it started is included"), "{told}");
+    assert!(told.contains("accept   3.00 s"), "{told}");
+    expect!["note: accept returned after 1.00 µs; the async work that it started is included"]
+        .assert_eq(&lines_with(&told, "included"));
     let told = text(&program::run(folder.path(), &["slow", "begun.json"]));
     assert!(told.starts_with("1 request") && told.contains("p50 3.00 s"), "{told}");
 
@@ -296,7 +309,9 @@ fn work_behind_the_end_of_its_root_is_followed_or_said() {
     let told = text(&program::run(folder.path(), &["explain", "outlasted.json"]));
     assert!(told.contains("GET /   5.00 ms") && told.contains("continued for 40.0 ms"), "{told}");
     let output = program::run(folder.path(), &["slow", "outlasted.json"]);
-    assert!(warnings(&output).contains("async work after the response (40.0 ms total"));
+    expect![[r#"
+        raftlens: warning: 1 request with async work after the response (40.0 ms total, not counted); `raftlens explain TRACE_ID` shows it for one of them
+    "#]].assert_eq(&warnings(&output));
 }
 
 /// Requests of a shop, each a little longer than `micros`.
@@ -367,21 +382,21 @@ fn the_first_finding_of_a_single_trace_says_where_its_time_went() {
                 (1, 0, "shop", "GET /cart", (0, 900), ""),
                 (2, 1, "shop", "SELECT cart", (870, 20), client),
             ]),
-            "880 ms of self time",
+            expect!["shop GET /cart has 880 ms of self time (98%)"],
         ),
         (
             jaeger(&[
                 (1, 0, "thumb", "handler", (0, 3_000), "faas.coldstart=true"),
                 (2, 1, "thumb", "GetObject", (2_900, 50), ""),
             ]),
-            "a cold start",
+            expect!["thumb handler has 2.95 s of self time (98%), in a cold start"],
         ),
         (
             jaeger(&[
                 (1, 0, "shop", "GET /cart", (0, 900), ""),
                 (3, 9, "stock", "GET /stock", (40, 800), ""),
             ]),
-            "stock GET /stock has 800 ms of self time (89%)",
+            expect!["stock GET /stock has 800 ms of self time (89%)"],
         ),
         (
             jaeger(&[
@@ -389,7 +404,7 @@ fn the_first_finding_of_a_single_trace_says_where_its_time_went() {
                 (2, 1, "shop", "send", (20, 5), "span.kind=producer"),
                 (3, 2, "bill", "take", (4_000, 30), "span.kind=consumer"),
             ]),
-            "waited 3.98 s",
+            expect!["a message from shop send waited 3.98 s for bill take"],
         ),
     ];
     let folder = tempfile::tempdir().unwrap();
@@ -397,6 +412,6 @@ fn the_first_finding_of_a_single_trace_says_where_its_time_went() {
         fs::write(folder.path().join("one.json"), trace).unwrap();
         let found = json_of(&program::run(folder.path(), &["explain", "one.json", "--json"]));
         let first = found["reasons"][0]["sentence"].as_str().unwrap();
-        assert!(first.contains(expected), "{first}");
+        expected.assert_eq(first);
     }
 }

@@ -74,13 +74,11 @@ fn one_cause_on_two_stores_at_two_times_is_two_findings() {
     };
     let run = Run::new(&script("", &format!("{}; {}", pause(2, 80), pause(3, 60))));
 
-    let found: Vec<_> = run.findings.iter().map(|it| (&*it.headline, it.impact.affected)).collect();
+    let found: Vec<_> =
+        run.findings.iter().map(|it| (it.label, &it.at_fault[..], it.impact.affected)).collect();
     assert_eq!(
         found,
-        [
-            ("Raft thread on store 2 blocked off-CPU", 16),
-            ("Raft thread on store 3 blocked off-CPU", 12)
-        ]
+        [("runtime_stall", &[Place::Store(2)][..], 16), ("runtime_stall", &[Place::Store(3)], 12)]
     );
     assert_eq!(run.requests.iter().map(Vec::len).collect::<Vec<_>>(), [16, 12]);
 }

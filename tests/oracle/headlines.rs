@@ -1,5 +1,6 @@
 //! A headline is true of every request that it counts, has every place at fault, and follows its cause.
 
+use expect_test::expect;
 use raftlens_tracer::analysis::{Finding, Place};
 
 use crate::run::Run;
@@ -61,7 +62,10 @@ fn a_voter_that_is_down_is_named_beside_the_slow_one() {
          crash n3; run 300ms; stall disk n2 30ms; run 200ms; stall disk n2 0ms",
     );
     assert_eq!(found[0].at_fault, [Place::Store(2)]);
-    assert!(found[0].remarks().contains(&"store 3 was down or cut off meanwhile".to_owned()));
+    expect![[r#"
+        the quorum also waited for store 3
+        store 3 was down or cut off meanwhile"#]]
+    .assert_eq(&found[0].remarks().join("\n"));
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! A long state gets the reason that its store recorded, and noise beside it changes nothing.
 
+use expect_test::expect;
 use raftlens_tracer::analysis::{Confidence, Finding, Place};
 use raftlens_tracer::model::{Attribute, Span, TraceSet, Value};
 
@@ -46,26 +47,35 @@ fn without_new_facts(traces: &mut TraceSet) {
 fn the_times_of_its_thread_say_why_a_log_write_was_long_medium_test() {
     let no_wal = ("engine.wal_ns", Some(0));
     let cases = [
-        (vec![], "disk_sync", "slow Raft log fsync on store 1"),
-        (vec![("thread.cpu_ns", None)], "disk_sync", "slow Raft log fsync on store 1"),
-        (vec![("thread.run_queue_ns", Some(75))], "runtime_stall", "CPU starvation on store 1"),
+        (vec![], "disk_sync", expect!["slow Raft log fsync on store 1"]),
+        (vec![("thread.cpu_ns", None)], "disk_sync", expect!["slow Raft log fsync on store 1"]),
+        (
+            vec![("thread.run_queue_ns", Some(75))],
+            "runtime_stall",
+            expect!["CPU starvation on store 1"],
+        ),
         (
             vec![("thread.cpu_ns", Some(75))],
             "poller_busy",
-            "Raft thread on store 1 busy writing its log",
+            expect!["Raft thread on store 1 busy writing its log"],
         ),
         (
             vec![no_wal, ("engine.write_delay_ns", Some(75))],
             "write_stall",
-            "RocksDB write stall on store 1",
+            expect!["RocksDB write stall on store 1"],
         ),
-        (vec![no_wal], "runtime_stall", "engine write on store 1 blocked, outside its fsync"),
+        (
+            vec![no_wal],
+            "runtime_stall",
+            expect!["engine write on store 1 blocked, outside its fsync"],
+        ),
     ];
 
     let mut advice = std::collections::BTreeSet::new();
     for (times, label, headline) in &cases {
         let finding = with_times(SLOW_WRITE, "raft.persist", times);
-        assert_eq!((finding.label, &*finding.headline), (*label, *headline));
+        assert_eq!(finding.label, *label);
+        headline.assert_eq(&finding.headline);
         assert_eq!(finding.at_fault, [Place::Store(1)]);
         advice.insert(finding.help[0].clone());
     }
@@ -75,10 +85,10 @@ fn the_times_of_its_thread_say_why_a_log_write_was_long_medium_test() {
 #[test]
 fn without_the_run_queue_time_a_stall_is_only_off_cpu() {
     let stall = "pause raft n3; repeat 5ms for 80ms read n3 k replica; resume raft n3; run 1s";
-    assert_eq!(first("", stall).headline, "Raft thread on store 3 blocked off-CPU");
+    expect!["Raft thread on store 3 blocked off-CPU"].assert_eq(&first("", stall).headline);
 
     let finding = with_times(stall, "raft.stall", &[("thread.run_queue_ns", None)]);
-    assert_eq!(finding.headline, "Raft thread on store 3 off-CPU");
+    expect!["Raft thread on store 3 off-CPU"].assert_eq(&finding.headline);
     assert_eq!(finding.confidence, Confidence::Likely);
 }
 
@@ -153,17 +163,18 @@ fn a_pause_explains_the_span_that_was_open() {
 #[test]
 fn a_fault_of_all_stores_is_one_finding_without_requests() {
     let load = "repeat 10ms for 100ms read n3 k replica";
-    for (part, headline) in [
-        ("all", "process pause on stores 1, 2 and 3"),
-        ("reader", "the callers' async runtime was blocked"),
-        ("raft", "Raft thread on stores 1 and 3 blocked off-CPU"),
+    for (part, expected) in [
+        ("all", expect!["process pause on stores 1, 2 and 3"]),
+        ("reader", expect!["the callers' async runtime was blocked"]),
+        ("raft", expect!["Raft thread on stores 1 and 3 blocked off-CPU"]),
     ] {
         let commands = format!(
             "repeat 10ms for 20ms read n1 k quorum; pause {part} *; run 500ms; resume {part} *; run 5ms; {load}"
         );
         let run = Run::new(&script("tick=100ms lease=850ms renew-by-tick=on", &commands));
-        let headlines = Vec::from_iter(run.findings.iter().map(|it| &*it.headline));
-        assert_eq!(headlines, [headline]);
+        assert_eq!(run.findings.len(), 1, "{}", run.headlines());
+        let headline = run.findings[0].headline.as_str();
+        expected.assert_eq(headline);
         assert_eq!(marked_in_timeline(&run), run.findings[0].impact.affected);
 
         let mut lanes = run.timeline.lanes.iter().filter(|lane| lane.is_at_fault());

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use expect_test::expect;
 use raftlens_tracer::analysis::{Analysis, Budget, Options, Population};
 use raftlens_tracer::internal::model::duration::parse_duration;
 
@@ -27,22 +28,32 @@ fn the_advice_on_an_expired_lease_makes_lease_reads() {
         (
             "lease=86ms",
             "slow * 8ms\nrun 200ms\nrepeat 200ms for 4s read n1 k",
-            "not renewed in the 184 ms",
+            expect![
+                "20 of the 20 reads that could use the lease found it expired: it was not renewed in the 184 ms since the previous read (p50)"
+            ],
         ),
         (
             "lease=10ms",
             "slow * 8ms\nrun 200ms\nrepeat 20ms for 400ms read n1 k",
-            "too short for the round of 16.2 ms",
+            expect![
+                "20 of the 20 reads that could use the lease found it expired: it is too short for the round of 16.2 ms that renews it (p50)"
+            ],
         ),
-        ("lease=5ms", "run 200ms\nrepeat 7ms for 140ms read n1 k", "not renewed in the 6.7"),
+        (
+            "lease=5ms",
+            "run 200ms\nrepeat 7ms for 140ms read n1 k",
+            expect![
+                "20 of the 20 reads that could use the lease found it expired: it was not renewed in the 6.77 ms since the previous read (p50)"
+            ],
+        ),
     ];
     for (world, load, reason) in cases {
         let before = reads(world, load);
         assert_eq!(counts(&before), [("ReadIndex, lease expired", 20)]);
 
         let misses = before.lease_misses.unwrap();
-        assert!(misses.reason.starts_with("20 of the 20 reads"), "{misses:?}");
-        assert!(misses.reason.contains(reason), "{misses:?}");
+
+        reason.assert_eq(&misses.reason);
         assert!(misses.help.contains("`renew-by-tick=on`"), "{misses:?}");
 
         let (_, length) = misses.help.split_once("longer than both ").unwrap();

@@ -1,5 +1,6 @@
 //! Each direction of a link is judged by the messages and silences of all stores.
 
+use expect_test::expect;
 use raftlens_tracer::analysis::{Finding, Place};
 use raftlens_tracer::model::WaitState;
 
@@ -24,25 +25,31 @@ fn a_cut_has_a_direction_if_its_opposite_worked_medium_test() {
             "cut n2,n3->n1",
             LEADER_READS,
             "2->1,3->1",
-            "one-way network partition from stores 2 and 3 to store 1",
+            expect!["one-way network partition from stores 2 and 3 to store 1"],
         ),
         (
             "cut n1->n2,n3",
             LEADER_READS,
             "1->2,1->3",
-            "one-way network partition from store 1 to stores 2 and 3",
+            expect!["one-way network partition from store 1 to stores 2 and 3"],
         ),
-        ("cut n1->n3", FOLLOWER_READS, "1->3", "one-way network partition store 1 -> store 3"),
-        ("cut n3->n1", FOLLOWER_READS, "3->1", "network loss or delay store 3 -> store 1"),
+        (
+            "cut n1->n3",
+            FOLLOWER_READS,
+            "1->3",
+            expect!["one-way network partition store 1 -> store 3"],
+        ),
+        ("cut n3->n1", FOLLOWER_READS, "3->1", expect!["network loss or delay store 3 -> store 1"]),
         (
             "isolate n3",
             FOLLOWER_READS,
             "1->3,3->1",
-            "network partition: store 3 was cut off from store 1",
+            expect!["network partition: store 3 was cut off from store 1"],
         ),
     ] {
         let finding = first(WORLD, &format!("{fault}; {load}; heal; run 1s"));
-        assert_eq!((&*links(&finding), &*finding.headline), (blamed, headline));
+        assert_eq!(links(&finding), blamed);
+        headline.assert_eq(&finding.headline);
     }
 }
 
@@ -72,11 +79,11 @@ fn faults_of_the_two_directions_at_two_times_are_two_findings() {
 #[test]
 fn all_equally_slow_links_are_at_fault() {
     let finding = first("voters=5", &format!("slow n1->n3,n4,n5 12ms; {LEADER_READS}; run 1s"));
-    assert_eq!(finding.headline, "network delay from store 1 to stores 3, 4 and 5");
+    expect!["network delay from store 1 to stores 3, 4 and 5"].assert_eq(&finding.headline);
     assert_eq!((&*links(&finding), &finding.store().awaited[..]), ("1->3,1->4,1->5", &[][..]));
 
     let finding = first(WORLD, &format!("slow n1<->n3 6ms; {FOLLOWER_READS}; run 1s"));
-    assert_eq!(finding.headline, "network delay between store 1 and store 3");
+    expect!["network delay between store 1 and store 3"].assert_eq(&finding.headline);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
 
+use expect_test::expect;
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Retain};
 use raftlens_tracer::model::{Span, SpanId, TraceId, TraceSet};
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, FlowGraph, Format, draw};
@@ -324,8 +325,7 @@ fn the_branch_of_followers_has_the_reads_that_waited_without_a_response() {
 fn a_store_without_reads_has_the_map_of_its_writes() {
     let graph = map_of("repeat 10ms for 300ms write n1 k");
     assert_eq!(graph.title, "async_write: 30 writes");
-    assert!(
-        drawn(&graph, Format::Svg)
-            .contains("The leader waits for the acks of a majority of the voters.")
-    );
+    let svg = drawn(&graph, Format::Svg);
+    let note = svg.split(['<', '>', '\n']).find(|text| text.contains("majority"));
+    expect!["The leader waits for the acks of a majority of the voters."].assert_eq(note.unwrap());
 }

@@ -1,5 +1,6 @@
 //! Incidents whose whole story is known: the chain, the reasons of elections, and what missing facts leave.
 
+use expect_test::expect;
 use raftlens_tracer::analysis::{Confidence, Finding, Place};
 use raftlens_tracer::model::TraceSet;
 
@@ -36,8 +37,8 @@ fn the_chain_leads_from_the_fsync_through_the_election_to_the_failed_reads() {
 #[test]
 fn a_follower_that_is_cut_off_has_no_election_in_its_chain() {
     let finding = first("", CUT_OFF);
-    assert_eq!(finding.headline, "network partition: store 3 was cut off from store 1");
-    assert!(finding.chain_line().unwrap().contains("then no known leader on store 3, then"));
+    expect!["network partition: store 3 was cut off from store 1"].assert_eq(&finding.headline);
+    expect!["622 ms without a heartbeat round trip between store 3 and store 1, then no known leader on store 3, then 60 failed reads"].assert_eq(finding.chain_line().unwrap());
     assert!(!finding.store().chain.contains(&"leader_change".to_owned()));
 }
 
@@ -53,52 +54,67 @@ fn each_incident_has_its_headline() {
             "",
             "slow * 2ms; transfer n2",
             "repeat 1ms for 9ms read n1 k",
-            "leader transfer from store 1 to store 2",
+            expect!["leader transfer from store 1 to store 2"],
         ),
         (
             "",
             "run 1ms",
             "repeat 10ms for 50ms read n2 k",
-            "requests sent to store 2, whose leader is store 1",
+            expect!["requests sent to store 2, whose leader is store 1"],
         ),
-        ("deadline=50ms", "pause apply n3; write n1 k w", follower, "apply lag on store 3"),
+        (
+            "deadline=50ms",
+            "pause apply n3; write n1 k w",
+            follower,
+            expect!["apply lag on store 3"],
+        ),
         (
             "",
             "hold MsgAppend n1->n3; write n1 k w",
             follower,
-            "append from store 1 to store 3 lost or late",
+            expect!["append from store 1 to store 3 lost or late"],
         ),
-        ("log-gc=3 log-max=4", &snapshot, follower, "store 3 waited for a snapshot"),
+        ("log-gc=3 log-max=4", &snapshot, follower, expect!["store 3 waited for a snapshot"]),
         (
             "",
             "pause raft n2; transfer n2; run 200ms; write n1 k w; resume raft n2",
             follower,
-            "Raft thread on store 2",
+            expect!["Raft thread on store 2 blocked off-CPU"],
         ),
         (
             "voters=5",
             "isolate n1,n2; repeat 10ms for 300ms read n1 k",
             "repeat 10ms for 300ms read n2 k replica",
-            "stores 1 and 2 were cut off from stores 3, 4 and 5",
+            expect!["network partition: stores 1 and 2 were cut off from stores 3, 4 and 5"],
         ),
-        ("", "crash n1; crash n2", follower, "stores 1 and 2 stopped responding"),
+        ("", "crash n1; crash n2", follower, expect!["stores 1 and 2 stopped responding"]),
         (
             "",
             "crash n2; crash n3",
             "repeat 10ms for 600ms read n1 k",
-            "stores 2 and 3 stopped responding",
+            expect!["stores 2 and 3 stopped responding"],
         ),
-        ("hibernate=4", "run 500ms; crash n1; run 500ms", follower, "store 1 stopped responding"),
+        (
+            "hibernate=4",
+            "run 500ms; crash n1; run 500ms",
+            follower,
+            expect!["store 1 stopped responding (down, or cut off and not recorded)"],
+        ),
         (
             "learners=1",
             "isolate n4",
             "repeat 10ms for 1200ms read n4 k replica",
-            "between store 1 and store 4",
+            expect!["network loss or delay between store 1 and store 4"],
         ),
-        ("", "slow n2,n3->n1 60ms", "repeat 2ms for 400ms read n1 k", "network"),
+        (
+            "",
+            "slow n2,n3->n1 60ms",
+            "repeat 2ms for 400ms read n1 k",
+            expect!["network delay from stores 2 and 3 to store 1"],
+        ),
     ] {
         let finding = first(world, &format!("{fault}; {load}"));
-        assert!(finding.headline.contains(headline), "{fault}: {}", finding.headline);
+        headline.assert_eq(&finding.headline);
     }
 }
 
@@ -143,10 +159,10 @@ fn a_missing_kind_of_fact_never_leads_to_another_fault_medium_test() {
 fn a_voter_that_was_already_silent_is_named() {
     let finding =
         first("", "crash n3; run 200ms; isolate n2; repeat 10ms for 400ms read n1 k quorum");
-    assert_eq!(
-        finding.remarks(),
-        ["the quorum also waited for store 3", "store 3 was down or cut off meanwhile"]
-    );
+    expect![[r#"
+        the quorum also waited for store 3
+        store 3 was down or cut off meanwhile"#]]
+    .assert_eq(&finding.remarks().join("\n"));
 }
 
 #[test]
@@ -154,10 +170,8 @@ fn a_jump_of_the_clock_is_no_stall() {
     let jumps = "clock n1 ahead 200ms\nrepeat 5ms for 40ms read n1 k\n".repeat(6);
     let run =
         Run::new(&format!("world\nelect n1\nslow * 3ms\nrepeat 5ms for 400ms read n1 k\n{jumps}"));
-    assert_eq!(
-        run.headlines(),
-        "[lease_expired] lease expired, fell back to ReadIndex (12 requests)"
-    );
+    let found = Vec::from_iter(run.findings.iter().map(|it| (it.label, it.impact.affected)));
+    assert_eq!(found, [("lease_expired", 12)]);
 }
 
 #[test]

@@ -149,6 +149,8 @@ fn change_one(region: &mut Region, change: &PeerChange, joins: bool) -> Result<(
 
 #[cfg(test)]
 mod tests {
+    use expect_test::expect;
+
     use super::*;
 
     fn peer(id: u64, role: PeerRole) -> PeerMeta {
@@ -199,19 +201,25 @@ mod tests {
         let taken = PeerMeta { store_id: 2, ..peer(7, Voter) };
         let taken = PeerChange { kind: PeerChangeKind::Put as i32, peer: taken };
         let rows = [
-            (vec![], "no joint configuration"),
-            (vec![remove(8)], "no peer 8"),
-            (vec![put(0, Voter)], "other than 0"),
-            (vec![elsewhere], "on store 2, not 9"),
-            (vec![taken], "already has its peer 2"),
-            (vec![put(4, Voter), put(4, Learner)], "changed twice"),
-            (vec![remove(1), put(4, Voter)], "make it a learner first"),
-            (vec![put(4, Learner), put(5, Learner)], "one by one"),
-            (vec![put(1, Learner), put(2, Learner)], "no voter"),
+            (vec![], expect!["region 1: there is no joint configuration to leave"]),
+            (vec![remove(8)], expect!["region 1: there is no peer 8 to remove"]),
+            (vec![put(0, Voter)], expect!["region 1: a peer and its store need ids other than 0"]),
+            (vec![elsewhere], expect!["region 1: peer 2 is on store 2, not 9"]),
+            (vec![taken], expect!["region 1: store 2 already has its peer 2"]),
+            (vec![put(4, Voter), put(4, Learner)], expect!["region 1: peer 4 is changed twice"]),
+            (
+                vec![remove(1), put(4, Voter)],
+                expect!["region 1: peer 1 votes: make it a learner first, then remove it"],
+            ),
+            (
+                vec![put(4, Learner), put(5, Learner)],
+                expect!["region 1: no voter changes, so make these changes one by one"],
+            ),
+            (vec![put(1, Learner), put(2, Learner)], expect!["region 1: no voter would be left"]),
         ];
-        for (changes, words) in rows {
+        for (changes, expected) in rows {
             let error = change_peers(&region(), &ChangePeers { changes }).unwrap_err().to_string();
-            assert!(error.contains(words), "{error} has no {words:?}");
+            expected.assert_eq(&error);
         }
     }
 

@@ -113,6 +113,8 @@ fn check_piece(region: &Region, piece: &SplitPiece, last: &[u8]) -> Result<(), S
 
 #[cfg(test)]
 mod tests {
+    use expect_test::expect;
+
     use super::*;
 
     fn region() -> Region {
@@ -172,25 +174,38 @@ mod tests {
     #[test]
     fn invalid_split_is_rejected_with_reason() {
         let rows = [
-            (vec![], "no key"),
-            (vec![piece("c", 2)], "key c is not inside"),
-            (vec![piece("x", 2)], "key x is not inside"),
-            (vec![piece("a", 2)], "key a is not inside"),
-            (vec![piece("m", 2), piece("f", 3)], "key f is not after"),
-            (vec![piece("m", 2), piece("m", 3)], "key m is not after"),
-            (vec![piece("m", 0)], "other than 0"),
-            (vec![piece("m", 1)], "a region twice"),
-            (vec![piece("f", 2), piece("m", 2)], "a region twice"),
-            (vec![SplitPiece { peer_ids: vec![5], ..piece("m", 2) }], "1 ids for its 2 replicas"),
+            (vec![], expect!["region 1: a split names no key"]),
+            (vec![piece("c", 2)], expect!["region 1: the split key c is not inside its range"]),
+            (vec![piece("x", 2)], expect!["region 1: the split key x is not inside its range"]),
+            (vec![piece("a", 2)], expect!["region 1: the split key a is not inside its range"]),
+            (
+                vec![piece("m", 2), piece("f", 3)],
+                expect!["region 1: the split key f is not after the previous one"],
+            ),
+            (
+                vec![piece("m", 2), piece("m", 3)],
+                expect!["region 1: the split key m is not after the previous one"],
+            ),
+            (vec![piece("m", 0)], expect!["region 1: a new region needs an id other than 0"]),
+            (vec![piece("m", 1)], expect!["region 1: a split names a region twice"]),
+            (vec![piece("f", 2), piece("m", 2)], expect!["region 1: a split names a region twice"]),
+            (
+                vec![SplitPiece { peer_ids: vec![5], ..piece("m", 2) }],
+                expect![
+                    "region 1: region 2 gets 1 ids for its 2 replicas; each needs its own, not 0"
+                ],
+            ),
             (
                 vec![SplitPiece { peer_ids: vec![5, 5], ..piece("m", 2) }],
-                "2 ids for its 2 replicas",
+                expect![
+                    "region 1: region 2 gets 2 ids for its 2 replicas; each needs its own, not 0"
+                ],
             ),
         ];
-        for (pieces, words) in rows {
+        for (pieces, expected) in rows {
             let split = Split { pieces, right_derive: false };
             let error = split_region(&region(), &split).unwrap_err().to_string();
-            assert!(error.contains(words), "{error} has no {words:?}");
+            expected.assert_eq(&error);
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The checker detects violations, agrees with the reference search, and scales.
 
+use expect_test::expect;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
@@ -80,17 +81,10 @@ fn the_explanation_names_the_operations() {
         [write(1, "a", 10, 20), write(2, "b", 30, 40), read(3, "b", 50, 60), read(4, "a", 70, 80)];
     let Verdict::Violation { witness, explanation, .. } = verdict(&ops) else { panic!() };
     assert_eq!(witness.len(), 4);
-    assert_eq!(
-        explanation,
-        "Key \"k\": client 1 wrote \"a\" in 10..20 ns, and client 4 read \"a\" in 70..80 ns: so \
-         the key had \"a\" all through 20..70 ns. And client 2 wrote \"b\" in 30..40 ns, and \
-         client 3 read \"b\" in 50..60 ns: so the key had \"b\" all through 40..50 ns. Those two \
-         spans overlap, and a key has one value at a time."
-    );
+    expect![[r#"Key "k": client 1 wrote "a" in 10..20 ns, and client 4 read "a" in 70..80 ns: so the key had "a" all through 20..70 ns. And client 2 wrote "b" in 30..40 ns, and client 3 read "b" in 50..60 ns: so the key had "b" all through 40..50 ns. Those two spans overlap, and a key has one value at a time."#]].assert_eq(&explanation);
     let ops = [read(7, "-", 10, 20), write(1, "a", 1, 2)];
     let Verdict::Violation { explanation, .. } = verdict(&ops) else { panic!() };
-    assert!(explanation.contains("the key started with no value"), "{explanation}");
-    assert!(explanation.contains("at some moment of 1..2 ns"), "{explanation}");
+    expect![[r#"Key "k": the key started with no value, and client 7 read no value in 10..20 ns: so it had no value until 10 ns. But client 1 wrote "a" in 1..2 ns: so the key had "a" at some moment of 1..2 ns, within that span."#]].assert_eq(&explanation);
 }
 
 #[test]
@@ -248,20 +242,44 @@ fn text_round_trips() {
 #[test]
 fn text_that_is_not_a_history_is_refused() {
     let rows = [
-        ("", 1, "expected \"raftlens history 1\""),
-        ("raftlens history 2\n", 1, "found \"raftlens history 2\""),
-        ("raftlens history 1\n1 2 3 read \"k\" -\nx 2 3 read \"k\" -", 3, "expected a number"),
-        ("raftlens history 1\n1 2 3", 2, "expected read or write"),
-        ("raftlens history 1\n1 2 3 cas \"k\" -", 2, "found \"cas\""),
-        ("raftlens history 1\n1 2 3 write \"k\" -", 2, "needs a value"),
-        ("raftlens history 1\n1 2 3 read \"k", 2, "no closing quote"),
-        ("raftlens history 1\n1 2 3 read k -", 2, "in quotes"),
-        ("raftlens history 1\n1 2 3 read \"\\x9é\" -", 2, "two hexadecimal digits"),
-        ("raftlens history 1\n1 2 3 read \"k\" - more", 2, "end of the line"),
+        ("", 1, expect![[r#"expected "raftlens history 1", found """#]]),
+        (
+            "raftlens history 2\n",
+            1,
+            expect![[r#"expected "raftlens history 1", found "raftlens history 2""#]],
+        ),
+        (
+            "raftlens history 1\n1 2 3 read \"k\" -\nx 2 3 read \"k\" -",
+            3,
+            expect![[r#"expected a number, found "x""#]],
+        ),
+        ("raftlens history 1\n1 2 3", 2, expect!["expected read or write"]),
+        (
+            "raftlens history 1\n1 2 3 cas \"k\" -",
+            2,
+            expect![[r#"expected read or write, found "cas""#]],
+        ),
+        ("raftlens history 1\n1 2 3 write \"k\" -", 2, expect!["a write needs a value"]),
+        ("raftlens history 1\n1 2 3 read \"k", 2, expect!["the key has no closing quote"]),
+        (
+            "raftlens history 1\n1 2 3 read k -",
+            2,
+            expect![[r#"expected the key in quotes, found "k""#]],
+        ),
+        (
+            "raftlens history 1\n1 2 3 read \"\\x9é\" -",
+            2,
+            expect![[r#"\x needs two hexadecimal digits"#]],
+        ),
+        (
+            "raftlens history 1\n1 2 3 read \"k\" - more",
+            2,
+            expect![[r#"expected the end of the line, found "more""#]],
+        ),
     ];
-    for (text, line, part) in rows {
+    for (text, line, expected) in rows {
         let error = text.parse::<History>().unwrap_err();
         assert_eq!(error.line, line, "{text}: {error}");
-        assert!(error.what.contains(part), "{text}: {error}");
+        expected.assert_eq(&error.what);
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! `CALLS_SEEDS=1000` plays more random scripts.
 
+use expect_test::expect;
 use raftlens_core::sim::script::play;
 use raftlens_core::sim::{Invariant, OpId};
 use rand::rngs::SmallRng;
@@ -111,17 +112,60 @@ fn a_split_with_the_timing_of_tikv_costs_no_election_timeout() {
 #[test]
 fn a_mistake_says_what_to_write() {
     for (script, advice) in [
-        ("world retry=on", "`backoff=on`"),
-        ("world queue=5", "`pool=4`"),
-        ("world pool=0", "from 1 to 1000"),
-        ("world threads=4", "did you mean \"pool\""),
-        ("world voters=5 tikv", "`world tikv voters=5`"),
-        ("world advance-ts=0ms", "at least 1ms"),
-        ("world\nread n3 k stale", "`stale=5s`"),
-        ("world\nread n3 k stale=5", "no unit"),
-        ("world\nread n3 k quorum stale=5s", "\"quorum\" is not possible with `stale=`"),
+        (
+            "world retry=on",
+            expect![[
+                r#"line 1, `world retry=on`: "on" is not a number of ticks; `backoff=on` makes the client retry"#
+            ]],
+        ),
+        (
+            "world queue=5",
+            expect![
+                "line 1, `world queue=5`: expected the threads of the read pool beside `queue=`, as in `pool=4`"
+            ],
+        ),
+        (
+            "world pool=0",
+            expect![[
+                r#"line 1, `world pool=0`: "0" is not a number of threads from 1 to 1000, or off"#
+            ]],
+        ),
+        (
+            "world threads=4",
+            expect![[
+                r#"line 1, `world threads=4`: unknown option "threads"; did you mean "pool"?"#
+            ]],
+        ),
+        (
+            "world voters=5 tikv",
+            expect![
+                "line 1, `world voters=5 tikv`: expected `tikv` before the options, as in `world tikv voters=5`"
+            ],
+        ),
+        (
+            "world advance-ts=0ms",
+            expect![[
+                r#"line 1, `world advance-ts=0ms`: "0ms" is not an interval of at least 1ms"#
+            ]],
+        ),
+        (
+            "world\nread n3 k stale",
+            expect![
+                "line 2, `read n3 k stale`: expected the age of the state to read, as in `stale=5s` (example: `read n3 k replica`)"
+            ],
+        ),
+        (
+            "world\nread n3 k stale=5",
+            expect!["line 2, `read n3 k stale=5`: 5 has no unit: is it 5ms, 5us or 5s?"],
+        ),
+        (
+            "world\nread n3 k quorum stale=5s",
+            expect![[
+                r#"line 2, `read n3 k quorum stale=5s`: "quorum" is not possible with `stale=` (example: `read n3 k replica`)"#
+            ]],
+        ),
     ] {
         let error = play(script, &[]).unwrap_err().to_string();
-        assert!(error.contains(advice), "{error}");
+        advice.assert_eq(&error);
     }
 }

@@ -18,6 +18,7 @@ mod settings;
 
 use std::time::Duration;
 
+use expect_test::expect;
 use raftlens_core::sim::{
     Fault, Invariant, OpResult, Report, RunConfig, SimConfig, SimError, World, run,
 };
@@ -286,5 +287,5 @@ fn invalid_worlds_are_rejected() {
         assert!(matches!(refused, SimError::OutOfRange { .. }), "{refused}");
     }
     let no_keys = World::new(SimConfig { keys: Vec::new(), ..SimConfig::new(1) }).unwrap_err();
-    assert_eq!(no_keys.to_string(), "keys is 0, but it must be at least 1");
+    expect!["keys is 0, but it must be at least 1"].assert_eq(&no_keys.to_string());
 }

@@ -1,5 +1,6 @@
 //! Background loads, the faults that they meet, and scripts as people type them.
 
+use expect_test::expect;
 use raftlens_core::sim::Watch;
 use raftlens_core::sim::script::{Keep, Played, play, play_keeping};
 
@@ -45,7 +46,11 @@ fn a_load_follows_the_leader() {
 #[test]
 fn a_load_on_a_paused_node_ends() {
     let played = run("pause all n1;a: repeat 10ms for 100ms read n1 k;wait a");
-    assert!(played.text.contains("10 times no answer yet"), "{}", played.text);
+    let results = played.text.lines().filter_map(|line| line.strip_prefix("  -> "));
+    expect![[r#"
+        written
+        10 times no answer yet"#]]
+    .assert_eq(&Vec::from_iter(results).join("\n"));
 }
 
 #[test]
@@ -161,20 +166,48 @@ fn output(commands: &str) -> Vec<String> {
 #[test]
 fn a_change_that_does_not_happen_says_why() {
     for (commands, why) in [
-        ("change r1 n2=learner n3=gone", "refused: region 1: peer 103 votes"),
-        ("remove n1", "outcome unknown: "),
-        ("put n3 learner;put n2 learner", "another membership change is in progress"),
-        ("split r1 at m;run 200ms;split r1 at x", "refused: "),
-        ("merge r1 into r1", "refused: "),
-        ("crash n1;flashback r1 begins", "n1 is down"),
-        ("put n3 learner;run 50ms;transfer n3", "has no vote"),
-        ("crash n2;transfer n2", "accepted, but n2 has not become the leader"),
-        ("remove n3;run 50ms;change r1 n2=learner n3=gone", "n3: it has no peer of r1"),
-        ("pause raft n1;remove n3", "no answer yet"),
-        ("unread: merge r1 into r1", "refused: "),
+        (
+            "change r1 n2=learner n3=gone",
+            expect!["refused: region 1: peer 103 votes: make it a learner first, then remove it"],
+        ),
+        (
+            "remove n1",
+            expect!["outcome unknown: region 1: stale command, this replica was removed; retry"],
+        ),
+        (
+            "put n3 learner;put n2 learner",
+            expect![
+                "refused: region 1: proposal refused, another membership change is in progress"
+            ],
+        ),
+        (
+            "split r1 at m;run 200ms;split r1 at x",
+            expect!["refused: region 1: the split key x is not inside its range"],
+        ),
+        (
+            "merge r1 into r1",
+            expect!["refused: region 1: cannot merge into region 1: they are the same"],
+        ),
+        ("crash n1;flashback r1 begins", expect!["n1 is down"]),
+        (
+            "put n3 learner;run 50ms;transfer n3",
+            expect![
+                "refused: region 1: peer 103 has no vote or no data, so it cannot be the leader"
+            ],
+        ),
+        ("crash n2;transfer n2", expect!["accepted, but n2 has not become the leader"]),
+        (
+            "remove n3;run 50ms;change r1 n2=learner n3=gone",
+            expect!["no effect on n3: it has no peer of r1"],
+        ),
+        ("pause raft n1;remove n3", expect!["no answer yet"]),
+        (
+            "unread: merge r1 into r1",
+            expect!["refused: region 1: cannot merge into region 1: they are the same"],
+        ),
     ] {
         let output = output(&format!("{commands};run 300ms"));
-        assert!(output.last().is_some_and(|line| line.contains(why)), "{commands}: {output:?}");
+        why.assert_eq(output.last().unwrap());
     }
 }
 

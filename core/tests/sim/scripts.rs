@@ -3,7 +3,7 @@
 use std::path::absolute;
 use std::{env, fs};
 
-use expect_test::expect_file;
+use expect_test::{expect, expect_file};
 use raftlens_core::Rule;
 use raftlens_core::sim::script::{Mistake, play, play_with};
 use raftlens_core::sim::{Invariant, SimError};
@@ -127,61 +127,212 @@ fn a_script_shows_what_a_missing_rule_does() {
 #[test]
 fn errors_name_the_line_and_the_alternatives() {
     let rows = [
-        ("elect n1", "line 1, `elect n1`: the first command must be `world`"),
-        ("world\nworld", "line 2, `world`: a script has only one `world` line"),
-        ("world\n\n  shout n1", "line 3, `shout n1`: unknown command \"shout\"; expected world"),
-        ("world\nelect n4", "line 2, `elect n4`: there is no node n4: the world has n1 to n3"),
-        ("world\nhold MsgApp *", "did you mean \"MsgAppend\"?"),
-        ("world\npartition n3", "did you mean \"isolate\"?"),
-        ("world\nstall n1 disk 40ms", "(example: `stall disk n1 40ms`)"),
-        ("wrold", "did you mean \"world\"?"),
+        ("elect n1", expect!["line 1, `elect n1`: the first command must be `world`"]),
+        ("world\nworld", expect!["line 2, `world`: a script has only one `world` line"]),
+        (
+            "world\n\n  shout n1",
+            expect![[
+                r#"line 3, `shout n1`: unknown command "shout"; expected world, elect, campaign, transfer, write, read, go-on, repeat, batch, wait, result, split, merge, flashback, remember, put, remove, change, run, at, mark, hold, release, drop, cut, mend, isolate, heal, slow, lose, network, pause, resume, crash, restart, downgrade, stall, disk, clock, burden, reseed, settle, show, count, check, begin or say"#
+            ]],
+        ),
+        (
+            "world\nelect n4",
+            expect!["line 2, `elect n4`: there is no node n4: the world has n1 to n3"],
+        ),
+        (
+            "world\nhold MsgApp *",
+            expect![[
+                r#"line 2, `hold MsgApp *`: unknown message type "MsgApp"; did you mean "MsgAppend"?"#
+            ]],
+        ),
+        (
+            "world\npartition n3",
+            expect![[
+                r#"line 2, `partition n3`: unknown command "partition"; did you mean "isolate"?"#
+            ]],
+        ),
+        (
+            "world\nstall n1 disk 40ms",
+            expect![[
+                r#"line 2, `stall n1 disk 40ms`: unknown part of a node "n1"; expected disk or apply (example: `stall disk n1 40ms`)"#
+            ]],
+        ),
+        ("wrold", expect![[r#"line 1, `wrold`: unknown command "wrold"; did you mean "world"?"#]]),
         (
             "world\rread n1 k replcia",
-            "line 2, `read n1 k replcia`: unknown read type \"replcia\"; did you mean \"replica\"?",
+            expect![[
+                r#"line 2, `read n1 k replcia`: unknown read type "replcia"; did you mean "replica"? (example: `read n3 k replica`)"#
+            ]],
         ),
-        ("world\nrepeat 1ms for 1s wrte n1 k", "did you mean \"write\"?"),
-        ("world\nrepeat 1ms for 1s # of what?", "the request is missing; expected read or write"),
-        ("world\nload: repeat 1ms for 1s read n1 k\nwait laod", "did you mean \"load\"?"),
-        ("world\nrun 2h", "\"2h\" is not a duration"),
-        ("world\nrun 10000000s", "\"10000000 s\" is not within the limit"),
-        ("world\nat 80000s\nrun until n1 leads 7000s", "line 3"),
-        ("world\nrepeat 100ns for 101ms read n1 k", "\"1010000 requests\" is not within"),
-        ("world\nrun 1.5", "1.5 has no unit"),
+        (
+            "world\nrepeat 1ms for 1s wrte n1 k",
+            expect![[
+                r#"line 2, `repeat 1ms for 1s wrte n1 k`: unknown request "wrte"; did you mean "write"? (example: `repeat 10ms for 1s read n1 k`)"#
+            ]],
+        ),
+        (
+            "world\nrepeat 1ms for 1s # of what?",
+            expect![
+                "line 2, `repeat 1ms for 1s # of what?`: the request is missing; expected read or write (example: `repeat 10ms for 1s read n1 k`)"
+            ],
+        ),
+        (
+            "world\nload: repeat 1ms for 1s read n1 k\nwait laod",
+            expect![[r#"line 3, `wait laod`: unknown label "laod"; did you mean "load"?"#]],
+        ),
+        (
+            "world\nrun 2h",
+            expect![[
+                r#"line 2, `run 2h`: "2h" is not a duration, such as 25ms or 1.5s; the units are s, ms, us and ns"#
+            ]],
+        ),
+        (
+            "world\nrun 10000000s",
+            expect![[
+                r#"line 2, `run 10000000s`: "10000000 s" is not within the limit of 86,400 s of simulated time in a script; use shorter durations"#
+            ]],
+        ),
+        (
+            "world\nat 80000s\nrun until n1 leads 7000s",
+            expect![[
+                r#"line 3, `run until n1 leads 7000s`: "87000 s" is not within the limit of 86,400 s of simulated time in a script; use shorter durations"#
+            ]],
+        ),
+        (
+            "world\nrepeat 100ns for 101ms read n1 k",
+            expect![[
+                r#"line 2, `repeat 100ns for 101ms read n1 k`: "1010000 requests" is not within the limit of 1,000,000 repeated requests in a script; use a longer interval or a shorter duration (example: `repeat 10ms for 1s read n1 k`)"#
+            ]],
+        ),
+        (
+            "world\nrun 1.5",
+            expect!["line 2, `run 1.5`: 1.5 has no unit: is it 1.5ms, 1.5us or 1.5s?"],
+        ),
         (
             "world\nrepeat 1ms for 600s read n1 k\nb: repeat 1ms for 401s write n1 k",
-            "line 3, `b: repeat 1ms for 401s write n1 k`: \"1001000 requests\" is not within the limit",
+            expect![[
+                r#"line 3, `b: repeat 1ms for 401s write n1 k`: "1001000 requests" is not within the limit of 1,000,000 repeated requests in a script; use a longer interval or a shorter duration (example: `repeat 10ms for 1s read n1 k`)"#
+            ]],
         ),
-        ("world\nelect 1", "\"1\" is not a node, such as n1"),
-        ("world\nelect", "expected a node"),
-        ("world\nelect n1 soon", "unexpected argument \"soon\""),
-        ("world\nrun 25", "25 has no unit: is it 25ms, 25us or 25s?"),
-        ("world\nwrite n1 k v1 900", "900 has no unit"),
-        ("world\nrun soon", "unknown argument \"soon\"; expected to or until"),
-        ("world\nelect n1 r9", "there is no region r9: the world has had only r1"),
-        ("world split=m\nhold * of=r3 *", "there is no region r3: the world has had r1 to r2"),
-        ("world\nwrite n1 k v1\nwrite n1 k v1", "v1 was written to k before: give each write"),
-        ("world\ncrash n2\na: read n2 k stop", "n2 is down: `restart n2` first"),
+        ("world\nelect 1", expect![[r#"line 2, `elect 1`: "1" is not a node, such as n1"#]]),
+        ("world\nelect", expect!["line 2, `elect`: expected a node"]),
+        (
+            "world\nelect n1 soon",
+            expect![[r#"line 2, `elect n1 soon`: unexpected argument "soon""#]],
+        ),
+        ("world\nrun 25", expect!["line 2, `run 25`: 25 has no unit: is it 25ms, 25us or 25s?"]),
+        (
+            "world\nwrite n1 k v1 900",
+            expect!["line 2, `write n1 k v1 900`: 900 has no unit: is it 900ms, 900us or 900s?"],
+        ),
+        (
+            "world\nrun soon",
+            expect![[r#"line 2, `run soon`: unknown argument "soon"; expected to or until"#]],
+        ),
+        (
+            "world\nelect n1 r9",
+            expect!["line 2, `elect n1 r9`: there is no region r9: the world has had only r1"],
+        ),
+        (
+            "world split=m\nhold * of=r3 *",
+            expect!["line 2, `hold * of=r3 *`: there is no region r3: the world has had r1 to r2"],
+        ),
+        (
+            "world\nwrite n1 k v1\nwrite n1 k v1",
+            expect![
+                "line 3, `write n1 k v1`: v1 was written to k before: give each write its own value, so that the check can tell which write a read saw"
+            ],
+        ),
+        (
+            "world\ncrash n2\na: read n2 k stop",
+            expect!["line 3, `a: read n2 k stop`: n2 is down: `restart n2` first"],
+        ),
         (
             "world\nhold Heartbeat *",
-            "unknown message type \"Heartbeat\"; did you mean \"MsgHeartbeat\"?",
+            expect![[
+                r#"line 2, `hold Heartbeat *`: unknown message type "Heartbeat"; did you mean "MsgHeartbeat"?"#
+            ]],
         ),
-        ("world\nhold MsgAppend n1", "\"n1\" is not a link, such as n1->n2"),
-        ("world rules-off=L99", "there is no rule \"L99\""),
-        ("world colour=red", "unknown option \"colour\"; expected seed, voters"),
-        ("world voters=0", "voters is 0, but it must be from 1 to 9"),
-        ("world lease=95ms", "unsafe lease"),
-        ("world tikv hibernate=2", "`hibernate` is 2, but it must be more than `heartbeat`"),
-        ("world tikv deadline=100ms", "deadline is 100ms, but it must be from one `tick`"),
-        ("world\nresult late", "unknown label \"late\"; no earlier line defines one"),
-        ("world\nlate: heal", "`heal` cannot have a label"),
-        ("world\na: read n1 k\na: read n1 k", "line 3, `a: read n1 k`: \"a\" is the label of"),
-        ("world\nclock n1 rate fast", "\"fast\" is not a rate, such as -20%"),
-        ("world\npause mind n1", "unknown part of a node \"mind\"; expected raft, apply, reader"),
-        ("world\nisolate n1\nelect n1", "n1 was not elected: region 1: not the leader"),
+        (
+            "world\nhold MsgAppend n1",
+            expect![[
+                r#"line 2, `hold MsgAppend n1`: "n1" is not a link, such as n1->n2 or n1<->n2,n3, without spaces (example: `hold MsgAppend n1->n2`)"#
+            ]],
+        ),
+        (
+            "world rules-off=L99",
+            expect![[
+                r#"line 1, `world rules-off=L99`: there is no rule "L99" that can be disabled; choose one of L1, L2, L4, L5a, L5b, L6, L7, L8, L12, L13, L14, L15, L16, T1, T2, T3a, T4, T5, T6, T9, T11, T12, T16, B1, B2, B5, S2a, S2b, S3, P4, P5, P13, L10, L11, P3, S1, S4, T15, S5, M1, M2, M3, M4, M6, M7, M8, F1, F2, F3, F4, P2, R1, R2, R3, X1, T17, L18, L19, L20, M9, M10, B6, P14"#
+            ]],
+        ),
+        (
+            "world colour=red",
+            expect![[
+                r#"line 1, `world colour=red`: unknown option "colour"; expected seed, voters, learners, spares, clients, log-gc, log-max, split, consistency, hibernate, lease, tick, drift, heartbeat, election, renew-by-tick, renew-advance, retry, log-gap, deadline, rules-off, pool, queue, backoff or advance-ts"#
+            ]],
+        ),
+        (
+            "world voters=0",
+            expect!["line 1, `world voters=0`: voters is 0, but it must be from 1 to 9"],
+        ),
+        (
+            "world lease=95ms",
+            expect![
+                "line 1, `world lease=95ms`: unsafe lease: `lease` 95ms * (1 + drift 0.02) = 96.9ms exceeds (`election` 10 - 1) * `tick` 10ms * (1 - drift) = 88.2ms; shorten the lease or lengthen the election timeout"
+            ],
+        ),
+        (
+            "world tikv hibernate=2",
+            expect![
+                "line 1, `world tikv hibernate=2`: `hibernate` is 2, but it must be more than `heartbeat` and at most 1000000, or none"
+            ],
+        ),
+        (
+            "world tikv deadline=100ms",
+            expect![
+                "line 1, `world tikv deadline=100ms`: deadline is 100ms, but it must be from one `tick`, the interval at which it is checked, to a week"
+            ],
+        ),
+        (
+            "world\nresult late",
+            expect![[
+                r#"line 2, `result late`: unknown label "late"; no earlier line defines one"#
+            ]],
+        ),
+        (
+            "world\nlate: heal",
+            expect![
+                "line 2, `late: heal`: `heal` cannot have a label, because it has no result to wait for; remove the label"
+            ],
+        ),
+        (
+            "world\na: read n1 k\na: read n1 k",
+            expect![[
+                r#"line 3, `a: read n1 k`: "a" is the label of an earlier line; choose another label"#
+            ]],
+        ),
+        (
+            "world\nclock n1 rate fast",
+            expect![[
+                r#"line 2, `clock n1 rate fast`: "fast" is not a rate, such as -20% (example: `clock n1 rate -20%`)"#
+            ]],
+        ),
+        (
+            "world\npause mind n1",
+            expect![[
+                r#"line 2, `pause mind n1`: unknown part of a node "mind"; expected raft, apply, reader, reading or all (example: `pause apply n3`)"#
+            ]],
+        ),
+        (
+            "world\nisolate n1\nelect n1",
+            expect![
+                "line 3, `elect n1`: n1 was not elected: region 1: not the leader; none is known; it needs a majority that hears no leader, so try `transfer n1`"
+            ],
+        ),
     ];
-    for (script, words) in rows {
+    for (script, expected) in rows {
         let error = play(script, &[]).expect_err(script);
-        assert!(error.to_string().contains(words), "{script}: {error}");
+        expected.assert_eq(&error.to_string());
     }
     let error = play("world lease=95ms", &[]).expect_err("unsafe");
     assert!(matches!(*error.why, Mistake::World(SimError::Config(_))), "{error:?}");

@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use expect_test::expect;
 use raftlens_core::{
     AdminCommand, ChangePeers, Cluster, ClusterConfig, Config, Error, PeerChange, PeerChangeKind,
     PeerMeta, PeerRole, PrepareMerge, ReadFrom, Region, RegionId, StoreId,
@@ -148,17 +149,17 @@ async fn invalid_membership_changes_are_rejected() {
     cluster.wait_for_leaders(PATIENCE).await.unwrap();
     let before = region(&cluster);
     let client = cluster.client();
-    for (changes, words) in [
-        (vec![], "no joint configuration"),
-        (vec![remove(99, 4)], "no peer 99"),
-        (vec![put(99, 4, PeerRole::Voter)], "already has its peer 14"),
-        (vec![put(14, 3, PeerRole::Learner)], "on store 4, not 3"),
+    for (changes, expected) in [
+        (vec![], expect!["region 1: there is no joint configuration to leave"]),
+        (vec![remove(99, 4)], expect!["region 1: there is no peer 99 to remove"]),
+        (vec![put(99, 4, PeerRole::Voter)], expect!["region 1: store 4 already has its peer 14"]),
+        (vec![put(14, 3, PeerRole::Learner)], expect!["region 1: peer 14 is on store 4, not 3"]),
     ] {
         let (kv, ctx) = client.context(b"k", ReadFrom::Leader).unwrap();
         let change = AdminCommand::ChangePeers(ChangePeers { changes });
         let error = kv.admin(ctx, change).await.unwrap_err();
         assert!(matches!(error, Error::InvalidAdmin { .. }), "{error}");
-        assert!(error.to_string().contains(words), "{error} has no {words:?}");
+        expected.assert_eq(&error.to_string());
     }
     assert_eq!(region(&cluster), before);
     cluster.stop().await;
@@ -174,16 +175,19 @@ async fn merge_into_unknown_target_is_rejected() {
     let invented = Region { id: 99, ..right.clone() };
     let larger = Region { end_key: b"x".to_vec(), ..right };
     let client = cluster.client();
-    for (target, words) in [
-        (Region::default(), "not adjacent"),
-        (invented, "there is no region 99: region 2 has its keys"),
-        (larger, "region 2 has other keys or replicas"),
+    for (target, expected) in [
+        (
+            Region::default(),
+            expect!["region 1: cannot merge into region 0: their ranges are not adjacent"],
+        ),
+        (invented, expect!["region 1: there is no region 99: region 2 has its keys"]),
+        (larger, expect!["region 1: region 2 has other keys or replicas at 1.1"]),
     ] {
         let (kv, ctx) = client.context(b"k", ReadFrom::Leader).unwrap();
         let merge = AdminCommand::PrepareMerge(PrepareMerge { target, min_index: 0 });
         let error = kv.admin(ctx, merge).await.unwrap_err();
         assert!(matches!(error, Error::InvalidAdmin { .. }), "{error}");
-        assert!(error.to_string().contains(words), "{error} has no {words:?}");
+        expected.assert_eq(&error.to_string());
     }
     write(&cluster, "k", "still written").await;
     cluster.stop().await;

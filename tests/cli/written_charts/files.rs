@@ -1,5 +1,7 @@
 //! The files of hand-written charts: the blocks of a page, encodings, line ends and limits.
 
+use expect_test::expect;
+use raftlens_test_support::snapshot::lines_with;
 use serde_json::Value;
 
 use super::{LOAN, Project, stderr};
@@ -68,7 +70,7 @@ fn an_example_or_a_comment_is_no_chart_and_one_in_html_is_named() {
     project.write("page.md", &page);
     let output = project.run(&["check", "page.md", "--trace", "run.json"]);
     assert!(output.status.success(), "{output:?}");
-    assert!(stderr(&output).contains("page.md:1: skipped: a chart in HTML"), "{output:?}");
+    expect!["raftlens: page.md:1: skipped: a chart in HTML or in a shortcode is not read; put it in a code block"].assert_eq(&lines_with(&stderr(&output), "page.md:1:"));
 }
 
 #[test]
@@ -107,10 +109,10 @@ fn a_file_that_cannot_be_read_is_named_and_stops_no_other() {
 
     assert_eq!(Vec::from_iter(checked), ["docs/loan.mmd", "docs/part/loan.md"]);
     assert_eq!(output.status.code(), Some(1));
-    for text in ["cannot open gone.md", "docs/broken.dot: line 1", "skipped 1 DOT or Mermaid file"]
-    {
+    for text in ["cannot open gone.md", "docs/broken.dot: line 1"] {
         assert!(stderr(&output).contains(text), "{}", stderr(&output));
     }
+    expect!["raftlens: docs: skipped 1 DOT or Mermaid file in its subdirectories; name those to check them"].assert_eq(&lines_with(&stderr(&output), "skipped"));
 }
 
 #[test]
@@ -154,14 +156,19 @@ fn a_file_with_invalid_bytes_is_checked_and_never_edited() {
         ("c.md", &page, &["draw", "--chart", "c.md", "--trace", "run.json", "-o", "c.md"]),
     ];
 
+    let mut errors = Vec::new();
     for (name, text, arguments) in edits {
         project.write_bytes(name, &latin1(text));
         let output = project.run(arguments);
 
-        let message = format!("{name}: not edited, because it has invalid bytes");
-        assert!(!output.status.success() && stderr(&output).contains(&message), "{output:?}");
+        assert!(!output.status.success(), "{output:?}");
+        errors.push(lines_with(&stderr(&output), "not edited"));
         assert_eq!(project.read_bytes(name), latin1(text));
     }
+    expect![[r#"
+        raftlens: c.dot: not edited, because it has invalid bytes or line ends, which would change; save it as UTF-8
+        raftlens: r.md: not edited, because it has invalid bytes or line ends, which would change; save it as UTF-8
+        raftlens: c.md: not edited, because it has invalid bytes or line ends, which would change; save it as UTF-8"#]].assert_eq(&errors.join("\n"));
     assert!(project.run(&["check", "c.md", "--trace", "run.json"]).status.success());
 }
 
@@ -201,11 +208,17 @@ fn the_limits_hold_for_a_whole_file_before_its_edges_are_built() {
     ];
 
     let project = Project::new();
+    let mut errors = String::new();
     for (name, text) in files {
         project.write(name, &text);
         let output = project.run(&["check", name, "--trace", "run.json"]);
-
         assert_eq!((output.status.code(), output.stdout.len()), (Some(1), 0), "{name}");
-        assert!(stderr(&output).contains("more than 20000 nodes or edges"), "{output:?}");
+        errors += &lines_with(&stderr(&output), "20000");
+        errors.push('\n');
     }
+    expect![[r#"
+        raftlens: c.dot: line 1, column 11: the charts of this file have more than 20000 nodes or edges, or expand to more than 16 MB; split it
+        raftlens: blocks.md: line 5, column 1: the charts of this file have more than 20000 nodes or edges, or expand to more than 16 MB; split it
+        raftlens: labels.dot: line 1, column 1: the charts of this file have more than 20000 nodes or edges, or expand to more than 16 MB; split it
+    "#]].assert_eq(&errors);
 }

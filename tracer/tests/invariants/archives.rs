@@ -2,6 +2,7 @@
 
 use std::io::Write as _;
 
+use expect_test::expect;
 use flate2::write::DeflateEncoder;
 use flate2::{Compression, Crc};
 use proptest::prelude::*;
@@ -184,10 +185,8 @@ fn a_tar_archive_has_the_limits_of_a_zip_archive() {
     assert_eq!(read(&gzip(&whole)), (2 * SPANS_PER_MEMBER, String::new()));
 
     let (spans, messages) = read(&whole[..whole.len() - 2_000]);
-    assert!(
-        spans == SPANS_PER_MEMBER && messages.contains("after a.jsonl are missing"),
-        "{messages}"
-    );
+    assert_eq!(spans, SPANS_PER_MEMBER);
+    expect!["the archive is truncated or its directory is damaged: any members after a.jsonl are missing; copy the file again"].assert_eq(&messages);
 
     let (spans, messages) = read(&tar(&[("inner.tar.gz", &gzip(&whole)), ("a.jsonl", &first)]));
     assert!(spans == SPANS_PER_MEMBER && messages.contains("nested"), "{messages}");

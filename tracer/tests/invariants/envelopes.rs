@@ -2,6 +2,7 @@
 
 use std::io::{BufReader, Cursor};
 
+use expect_test::expect;
 use proptest::prelude::*;
 use raftlens_tracer::analysis::{Analysis, Finding, Input, Options};
 use raftlens_tracer::model::find;
@@ -380,10 +381,7 @@ fn every_line_is_used_ignored_or_unreadable() {
 fn an_export_of_other_programs_is_refused_with_advice() {
     let bytes = as_document(1, &noise(9).collect::<Vec<_>>()).to_string().into_bytes();
     let error = analyzed(vec![("saved".to_owned(), bytes)], 8_192).err().unwrap();
-    assert!(
-        error.contains("without a line of a known store") && error.contains("kubectl"),
-        "{error}"
-    );
+    expect!["saved: a log bundle or export without a line of a known store is not read; pass the logs of etcd, kube-apiserver, TiKV or another store, such as those of kubectl -n kube-system logs -l component=etcd --prefix --tail=-1"].assert_eq(&error);
 }
 
 #[test]

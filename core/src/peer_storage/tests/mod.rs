@@ -4,6 +4,7 @@
 #[cfg(feature = "rocksdb")]
 mod damage;
 
+use expect_test::expect;
 use raft::eraftpb::SnapshotMetadata;
 use raft::storage::MemStorage;
 use rand::rngs::SmallRng;
@@ -271,7 +272,10 @@ fn a_hole_or_a_damaged_entry_stops_the_replica() {
     let mut batch = WriteBatch::new();
     batch.put(Family::Raft, keys::raft_entry(REGION, 9), [0xff, 0xff]);
     engine.write(&batch, Durability::Synced).unwrap();
-    assert!(load_error(&engine).to_string().contains("entry at 9 is cut off after 2 bytes"));
+    let error = load_error(&engine);
+    let StorageLoadError::Log(damage) = &error else { panic!("{error}") };
+    assert_eq!(damage.index, 9);
+    expect!["region 7: the log entry at 9 is cut off after 2 bytes: the data directory is damaged; start a store with a new id in place of this one, and move its replicas there"].assert_eq(&error.to_string());
 }
 
 /// Applied entries are verified when a follower needs them, not at startup.
@@ -283,9 +287,9 @@ fn a_hole_in_the_applied_part_is_found_when_it_is_read() {
     batch.delete(Family::Raft, keys::raft_entry(REGION, 6));
     engine.write(&batch, Durability::Synced).unwrap();
     let storage = load(&engine);
-    for error in [entries(&storage, 6, 11).unwrap_err(), storage.term(6).unwrap_err()] {
-        assert!(error.to_string().contains("log entry at 6 is missing"), "{error}");
-    }
+    let error = entries(&storage, 6, 11).unwrap_err().to_string();
+    expect!["unknown error region 7: the log entry at 6 is missing: the data directory is damaged; start a store with a new id in place of this one, and move its replicas there"].assert_eq(&error);
+    assert_eq!(storage.term(6).unwrap_err().to_string(), error);
     assert_eq!(entries(&storage, 7, 11).unwrap().len(), 4);
 }
 
@@ -329,7 +333,7 @@ fn a_replica_that_is_not_here_is_not_loaded() {
     let mut batch = WriteBatch::new();
     batch.delete(Family::Raft, keys::raft_state(REGION));
     engine.write(&batch, Durability::Synced).unwrap();
-    assert!(load_error(&engine).to_string().contains("raft state is missing"));
+    expect!["region 7: its raft state is missing: the data directory is damaged; start a store with a new id in place of this one, and move its replicas there"].assert_eq(&load_error(&engine).to_string());
 
     let mut batch = WriteBatch::new();
     let tombstone = RegionState { is_tombstone: true, ..RegionState::normal(region()) };

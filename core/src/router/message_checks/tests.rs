@@ -1,5 +1,6 @@
 //! Tests for every kind of rejected message.
 
+use expect_test::expect;
 use raft::eraftpb::Entry;
 
 use super::*;
@@ -132,8 +133,6 @@ fn rejections_are_counted_and_explained() {
         theirs: RegionEpoch { conf_ver: 4, version: 2 },
         ours: region().epoch,
     };
-    assert_eq!(
-        words.to_string(),
-        "region 1: replica 4 was removed after epoch 4.2, the region is at 5.2"
-    );
+    expect!["region 1: replica 4 was removed after epoch 4.2, the region is at 5.2"]
+        .assert_eq(&words.to_string());
 }

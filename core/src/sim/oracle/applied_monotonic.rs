@@ -69,6 +69,8 @@ impl AppliedMonotonic {
 
 #[cfg(test)]
 mod tests {
+    use expect_test::expect;
+
     use super::*;
 
     #[test]
@@ -76,7 +78,7 @@ mod tests {
         assert_eq!(AppliedMonotonic::check_contiguous(1, 7, 5, 6), Ok(()));
         assert_eq!(AppliedMonotonic::check_contiguous(1, 7, 5, 4), Ok(()), "again, after a crash");
         let words = AppliedMonotonic::check_contiguous(1, 7, 5, 7).unwrap_err();
-        assert!(words.contains("entry 7 of region 7 right after 5"), "{words}");
+        expect!["n1 has applied entry 7 of region 7 right after 5"].assert_eq(&words);
     }
 
     #[test]
@@ -88,9 +90,10 @@ mod tests {
         oracle.synced(1, 7, 6);
         assert_eq!(oracle.seen(replica, 17, 1, 6), Ok(()), "7 to 9 were not synced");
         let words = oracle.seen(replica, 17, 1, 5).unwrap_err();
-        assert!(words.contains("up to 5, but had applied 6"), "{words}");
+        expect!["n1 has applied region 7 up to 5, but had applied 6"].assert_eq(&words);
         let words = oracle.seen(replica, 17, 2, 4).unwrap_err();
-        assert!(words.contains("had synced before it crashed 6"), "{words}");
+        expect!["n1 has applied region 7 up to 4, but had synced before it crashed 6"]
+            .assert_eq(&words);
         assert_eq!(oracle.seen(replica, 18, 2, 0), Ok(()), "another replica");
     }
 }

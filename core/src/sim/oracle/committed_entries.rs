@@ -93,6 +93,8 @@ impl CommittedEntries {
 
 #[cfg(test)]
 mod tests {
+    use expect_test::expect;
+
     use super::*;
 
     fn entry(index: u64, term: u64, digest: u64) -> Entry {
@@ -105,9 +107,22 @@ mod tests {
         assert_eq!(oracle.committed(1, 1, 2, entry(6, 2, 50)), Ok(()));
         assert_eq!(oracle.committed(1, 2, 2, entry(6, 2, 50)), Ok(()));
         assert_eq!(oracle.committed(2, 3, 2, entry(6, 2, 99)), Ok(()), "another region");
-        for other in [entry(6, 3, 50), entry(6, 2, 51)] {
+        for (other, expected) in [
+            (
+                entry(6, 3, 50),
+                expect![
+                    "region 1 has two committed entries at index 6: n1 has one of term 2, n3 another one of term 3"
+                ],
+            ),
+            (
+                entry(6, 2, 51),
+                expect![
+                    "region 1 has two committed entries at index 6: n1 has one of term 2, n3 another one of term 2"
+                ],
+            ),
+        ] {
             let words = oracle.committed(1, 3, 3, other).unwrap_err();
-            assert!(words.contains("two committed entries at index 6"), "{words}");
+            expected.assert_eq(&words);
         }
     }
 
@@ -118,7 +133,10 @@ mod tests {
         let leads = |term, last, found| oracle.leads(1, 3, term, (last, &move |_| Some(found)));
         assert_eq!(leads(3, 6, 2), Ok(()));
         assert_eq!(leads(2, 5, 1), Ok(()), "it was committed in that very term");
-        assert!(leads(3, 5, 1).unwrap_err().contains("up to 5, but 6 was committed"));
-        assert!(leads(3, 8, 1).unwrap_err().contains("not the one of term 2"));
+        expect![
+            "n3 leads region 1 in term 3 with a log up to 5, but 6 was committed in an earlier term"
+        ]
+        .assert_eq(&leads(3, 5, 1).unwrap_err());
+        expect!["n3 leads region 1 in term 3, but its entry at 6 is not the one of term 2 that was committed"].assert_eq(&leads(3, 8, 1).unwrap_err());
     }
 }

@@ -39,6 +39,8 @@ impl ElectionSafety {
 
 #[cfg(test)]
 mod tests {
+    use expect_test::expect;
+
     use super::*;
 
     #[test]
@@ -49,6 +51,7 @@ mod tests {
         }
         assert_eq!(oracle.leads(2, 3, 3), Ok(true), "another region");
         assert_eq!(oracle.elections(), 3);
-        assert!(oracle.leads(1, 3, 1).unwrap_err().contains("n2 and n1 both lead region 1"));
+        expect!["n2 and n1 both lead region 1, term 3"]
+            .assert_eq(&oracle.leads(1, 3, 1).unwrap_err());
     }
 }

@@ -50,6 +50,8 @@ pub(in crate::sim) fn lease_exclusive(
 
 #[cfg(test)]
 mod tests {
+    use expect_test::expect;
+
     use super::*;
 
     fn holder(node: u64, term: u64, (id, from, to): (u64, &str, &str)) -> LeaseHolder {
@@ -64,11 +66,7 @@ mod tests {
         assert_eq!(lease_exclusive(&one, std::iter::once(one.clone())), Ok(()));
         let others = [one.clone(), holder(3, 3, (1, "", ""))];
         let words = lease_exclusive(&one, others.into_iter()).unwrap_err();
-        assert!(
-            words.contains("n1 of region 1 (epoch 0.0) in term 2 for another 1.500"),
-            "{words}"
-        );
-        assert!(words.contains("n3 of region 1 (epoch 0.0) in term 3"), "{words}");
+        expect!["two leases at once of the keys from '': n1 of region 1 (epoch 0.0) in term 2 for another 1.500 ms, n3 of region 1 (epoch 0.0) in term 3 for another 1.500 ms"].assert_eq(&words);
     }
 
     #[test]
@@ -85,6 +83,6 @@ mod tests {
             assert_eq!(found.is_ok(), sound, "{new:?}: {found:?}");
         }
         let found = lease_exclusive(&old, std::iter::once(holder(2, 6, (2, "m", "x"))));
-        assert!(found.unwrap_err().contains("the keys from 'm': n1 of region 1"));
+        expect!["two leases at once of the keys from 'm': n1 of region 1 (epoch 0.0) in term 2 for another 1.500 ms, n2 of region 2 (epoch 0.0) in term 6 for another 1.500 ms"].assert_eq(&found.unwrap_err());
     }
 }

@@ -58,6 +58,8 @@ pub(in crate::sim) fn no_candidate_after_split(
 mod tests {
     use std::sync::Arc;
 
+    use expect_test::expect;
+
     use super::*;
     use crate::region::PeerRole::{DemotingVoter, IncomingVoter, Learner, Voter};
     use crate::region::{PeerMeta, PeerRole, RegionEpoch};
@@ -79,7 +81,7 @@ mod tests {
         let plain = holder(&[Voter, Voter, Voter, Learner]);
         assert_eq!(lease_promised(&plain, &[2, 4]), Ok(()));
         let words = lease_promised(&plain, &[2, 3, 4]).unwrap_err();
-        assert!(words.ends_with("1.500 ms, but n2, n3 would elect another leader"), "{words}");
+        expect!["unprotected lease: n1 of region 1 (epoch 0.0) in term 6 for another 1.500 ms, but n2, n3 would elect another leader"].assert_eq(&words);
 
         let joint = holder(&[Voter, Voter, DemotingVoter, IncomingVoter]);
         assert_eq!(lease_promised(&joint, &[2, 3]), Ok(()));

@@ -22,6 +22,8 @@ pub(in crate::sim) fn liveness<'a>(
 
 #[cfg(test)]
 mod tests {
+    use expect_test::expect;
+
     use super::*;
 
     #[test]
@@ -29,6 +31,7 @@ mod tests {
         let good = [(1, "read", None), (1, "write", None)];
         assert_eq!(liveness(good, 5), Ok(()));
         let bad = [(1, "read", None), (2, "write", Some("no leader".to_owned()))];
-        assert!(liveness(bad, 5).unwrap_err().contains("the write of region 2: no leader"));
+        expect!["no success within 5 ms after all faults ended: the write of region 2: no leader"]
+            .assert_eq(&liveness(bad, 5).unwrap_err());
     }
 }

@@ -58,6 +58,8 @@ pub(in crate::sim) fn not_hung(op: OpId, calm_ns: u64, patience_ns: u64) -> Resu
 
 #[cfg(test)]
 mod tests {
+    use expect_test::expect;
+
     use super::*;
 
     #[test]
@@ -72,9 +74,11 @@ mod tests {
         let mut oracle = OneAnswer::default();
         (1..=4).for_each(|op| oracle.asked(OpId(op), 100 * op));
         assert_eq!(oracle.answered(OpId(1), false), Ok(()));
-        assert!(oracle.answered(OpId(1), false).unwrap_err().contains("op1 was answered twice"));
-        assert!(oracle.answered(OpId(2), true).unwrap_err().contains("dropped without an answer"));
+        expect!["op1 was answered twice"].assert_eq(&oracle.answered(OpId(1), false).unwrap_err());
+        expect!["op2 was dropped without an answer by a store that runs"]
+            .assert_eq(&oracle.answered(OpId(2), true).unwrap_err());
         assert_eq!(oracle.overdue(300), Ok(()));
-        assert!(oracle.overdue(301).unwrap_err().ends_with("passed: op3"));
+        expect!["never answered, though their deadlines have passed: op3"]
+            .assert_eq(&oracle.overdue(301).unwrap_err());
     }
 }

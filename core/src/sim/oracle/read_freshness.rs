@@ -199,6 +199,8 @@ fn describe(read: ReadStart<'_>, returned: &str, required: &Write) -> String {
 
 #[cfg(test)]
 mod tests {
+    use expect_test::expect;
+
     use super::*;
     use crate::region::RegionEpoch;
     use crate::request::Mutation;
@@ -253,7 +255,7 @@ mod tests {
             assert_eq!(found.is_ok(), is_fresh, "{at_ns} {value:?}: {found:?}");
         }
         let words = oracle.check_value(read(31), Some(b"v1")).unwrap_err();
-        assert!(words.contains("n1 returned v1, but n2 had applied v2 (index 8"), "{words}");
+        expect!["stale read of k: n1 returned v1, but n2 had applied v2 (index 8 of region 1) 0.000 ms before the read began"].assert_eq(&words);
     }
 
     #[test]

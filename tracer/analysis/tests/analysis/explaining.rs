@@ -3,6 +3,7 @@
 // A panic in a helper fails its test.
 #![allow(clippy::reversed_empty_ranges, reason = "spans that end before they begin are a case")]
 
+use expect_test::expect;
 use raftlens_analysis::internal::attribution::raft::attribution::{Attribution, attribute, reads};
 use raftlens_analysis::internal::detect::raft::verdict::{ReadBaseline, explain_traced};
 use raftlens_analysis::internal::detect::store::contrast::contrast;
@@ -217,7 +218,8 @@ fn a_delayed_heartbeat_is_no_late_read_index() {
     };
     assert_eq!(kept(600).cause.nearest(), Cause::DiskSync);
     assert_eq!(kept(0).cause.nearest(), Cause::QuorumSlow);
-    assert!(kept(0).headline.contains("was held on store 1"), "{:?}", kept(0));
+    expect!["a Raft message was held on store 1, whose Raft thread was idle"]
+        .assert_eq(&kept(0).headline);
 }
 
 #[test]
@@ -252,7 +254,7 @@ fn engine_counters_explain_a_slow_engine_read() {
     assert_eq!(times(&read), expected);
     let fetched = verdict(&read);
     assert_eq!((fetched.cause.nearest(), fetched.wait_ns), (Cause::EngineBlocks, 900));
-    assert!(fetched.headline.contains("on store 2: 12 blocks read"), "{fetched:?}");
+    expect!["block cache misses on store 2: 12 blocks read"].assert_eq(&fetched.headline);
 
     let scan = |read: Span, found, passed| {
         let read = read.int("engine.keys", found).int("engine.tombstones", passed);
@@ -260,7 +262,7 @@ fn engine_counters_explain_a_slow_engine_read() {
     };
     let passed = scan(engine_read(), 3, 9_000);
     assert_eq!(passed.cause.nearest(), Cause::EngineTombstones);
-    assert!(passed.headline.contains("skipped 9000 tombstones"), "{passed:?}");
+    expect!["scan on store 2 skipped 9000 tombstones to return 3 keys"].assert_eq(&passed.headline);
     // Every scan fetches blocks; the block read time distinguishes the two causes.
     let fetching = |took| {
         let blocks = engine_read().int("engine.block_reads", 40);
@@ -276,7 +278,7 @@ fn engine_counters_explain_a_slow_engine_read() {
     assert!(fetching(100).evidence.iter().any(|line| line.contains("read 40 blocks")));
     // A scan with only a large result, and a get that found its key at once.
     assert_eq!(scan(engine_read(), 9_000, 3).cause.nearest(), Cause::Engine);
-    assert!(scan(engine_read(), 9_000, 3).headline.contains("large scan on store 2: 9000 keys"));
+    expect!["large scan on store 2: 9000 keys"].assert_eq(&scan(engine_read(), 9_000, 3).headline);
     assert_eq!(verdict(&attributed(vec![engine_read()])).cause.nearest(), Cause::Engine);
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use expect_test::expect;
 use raftlens_formats::internal::format::{Detail, Fate, losses};
 use raftlens_formats::internal::parents::Parents;
 use raftlens_formats::{Format, read};
@@ -198,12 +199,10 @@ fn assert_fate(detail: Detail, set: &TraceSet, format: Format) {
 #[test]
 fn losses_display_as_one_line() {
     let reported = losses(&example(Detail::UnusedResources), Format::JaegerJson);
-    assert_eq!(reported.to_string(), "lost: 1 resource without spans");
+    expect!["lost: 1 resource without spans"].assert_eq(&reported.to_string());
     let reported = losses(&example(Detail::Nanoseconds), Format::JaegerJson);
-    assert_eq!(
-        reported.to_string(),
-        "kept in tags that only raftlens reads: 1 timestamp with nanosecond precision"
-    );
+    expect!["kept in tags that only raftlens reads: 1 timestamp with nanosecond precision"]
+        .assert_eq(&reported.to_string());
     let plain = read(&include_bytes!("plain.json")[..]).unwrap().traces;
     for format in WRITTEN {
         assert!(losses(&plain, format).is_none());

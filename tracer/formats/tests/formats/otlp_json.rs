@@ -2,6 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use expect_test::expect;
 use raftlens_formats::{Format, FormatError, read, read_partial, stream};
 use raftlens_model::{SpanId, SpanKind, Status, TraceId};
 use raftlens_test_support::edge_case_traces::{Maker, content, written};
@@ -82,27 +83,44 @@ fn json_is_read_strictly() {
         )
     };
     for (fields, expected) in [
-        (r#","name":"a"#, "ends at"),
-        (r#","x":01"#, "leading zero"),
-        (r#","x":1."#, "a digit"),
-        (r#","x":-"#, "a digit"),
-        (r#","x":tru"#, "true, false, null"),
-        (r#","x":'a'"#, "a value"),
-        (r#","x":"\ud800""#, "half of a surrogate pair"),
-        (r#","name":"\u12g4""#, "four hexadecimal digits"),
-        (",\"name\":\"a\nb\"", "control character"),
-        (r#","x":[1,]"#, "another element"),
-        (r#","x":{"a":1,}"#, "a key in quotes"),
-        (r#","x":{"a" 1}"#, "expected `:`"),
-        (r#","x":[1 2]"#, "`,` or `]`"),
-        (r#" "name":"a""#, "`,` or `}`"),
-        (r#","name":7"#, "found a number, expected a string"),
-        (r#","events":{}"#, "found an object, expected a list of events"),
-        (r#","startTimeUnixNano":18446744073709551616"#, "out of range"),
-        (r#","flags":4294967296"#, "out of range"),
+        (
+            r#","name":"a"#,
+            expect![
+                "the OTLP JSON lines ends at byte 133 (line 1, column 134) before it is complete; 0 spans before it are intact (`raftlens convert --partial` extracts them); copy the file again, or wait until it is written"
+            ],
+        ),
+        (r#","x":01"#, expect!["a number with a leading zero"]),
+        (r#","x":1."#, expect!["found '}', expected a digit"]),
+        (r#","x":-"#, expect!["found '}', expected a digit"]),
+        (r#","x":tru"#, expect!["found '}', expected true, false, null or another value"]),
+        (r#","x":'a'"#, expect![[r#"found '\'', expected a value"#]]),
+        (r#","x":"\ud800""#, expect!["half of a surrogate pair"]),
+        (r#","name":"\u12g4""#, expect![[r#"four hexadecimal digits are expected after \u"#]]),
+        (",\"name\":\"a\nb\"", expect![[r#"a control character in a string, expected \n"#]]),
+        (r#","x":[1,]"#, expect!["found ']', expected another element after the comma"]),
+        (r#","x":{"a":1,}"#, expect!["found '}', expected a key in quotes"]),
+        (r#","x":{"a" 1}"#, expect!["found '1', expected `:`"]),
+        (r#","x":[1 2]"#, expect!["found '2', expected `,` or `]`"]),
+        (r#" "name":"a""#, expect![[r#"found '"', expected `,` or `}`"#]]),
+        (r#","name":7"#, expect!["found a number, expected a string"]),
+        (r#","events":{}"#, expect!["found an object, expected a list of events"]),
+        (
+            r#","startTimeUnixNano":18446744073709551616"#,
+            expect![
+                "18446744073709551616 is out of range, expected an integer from 0 to 18446744073709551615"
+            ],
+        ),
+        (
+            r#","flags":4294967296"#,
+            expect!["4294967296 is out of range, expected an integer from 0 to 4294967295"],
+        ),
     ] {
-        let error = read(span(fields).as_bytes()).unwrap_err().to_string();
-        assert!(error.contains(expected), "{fields} gave {error}");
+        match read(span(fields).as_bytes()).unwrap_err() {
+            FormatError::Syntax { reason, .. } | FormatError::Invalid { reason, .. } => {
+                expected.assert_eq(&reason)
+            }
+            error => expected.assert_eq(&error.to_string()),
+        }
     }
     let taken = span(
         r#","name":"\u0041\uD83E\uDD80\/\n","name\u0000":1,"endTimeUnixNano":18446744073709551615,

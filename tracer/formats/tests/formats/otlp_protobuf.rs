@@ -1,5 +1,6 @@
 //! OTLP protobuf: interoperability with prost, and the positions of truncation and corruption.
 
+use expect_test::expect;
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use prost14::Message as _;
 use raftlens_formats::internal::format::{detect, read_as};
@@ -170,10 +171,7 @@ fn invalid_values_are_reported_with_their_position() {
     assert!(error.to_string().contains("UTF-8"), "{error}");
     // The wire type of the name: a varint instead of a string.
     let error = changed(name - 2, 5 << 3);
-    assert!(
-        error.to_string().contains("field 5 of a span has the unexpected wire type 0"),
-        "{error}"
-    );
+    expect!["the OTLP protobuf has an invalid value before byte 101: field 5 of a span has the unexpected wire type 0; 0 spans before it are intact; correct the program that wrote it, or remove the span"].assert_eq(&error.to_string());
     // A name that is longer than all that follows.
     let error = changed(name - 1, 0x7f);
     assert!(matches!(error, FormatError::Syntax { .. } | FormatError::Invalid { .. }), "{error}");

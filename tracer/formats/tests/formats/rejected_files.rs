@@ -1,14 +1,14 @@
 //! Inputs without readable spans are rejected with the name of their format.
 
+use expect_test::expect;
 use raftlens_formats::internal::format::detect;
 use raftlens_formats::read;
 
 #[test]
 fn log_lines_with_ids_are_not_spans() {
     let text = r#"{"time":"2026-09-21T14:13:20Z","level":"info","msg":"done","trace_id":"0a","span_id":"0b"}"#;
-    assert!(
-        read(text.as_bytes()).unwrap_err().to_string().contains("a log that only refers to spans")
-    );
+    expect!["a log that only refers to spans is not read; export the spans with a trace exporter"]
+        .assert_eq(&read(text.as_bytes()).unwrap_err().to_string());
 }
 
 #[test]

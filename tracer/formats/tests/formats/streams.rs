@@ -3,6 +3,7 @@
 
 use std::io::{self, BufReader, Read, Write};
 
+use expect_test::expect;
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::tonic::common::v1::EntityRef;
 use prost14::Message as _;
@@ -188,7 +189,7 @@ fn a_late_resource_is_buffered_for_or_reported() {
     let (last, before) = outcomes.split_last().unwrap();
     assert!(before.iter().all(Result::is_ok));
     let error = last.as_ref().unwrap_err().to_string();
-    assert!(error.contains("follows more spans than are buffered"), "{error}");
+    expect!["the trace has an invalid value before byte 1636 (line 2, column 65): a resource or scope follows more spans than are buffered; read the file without streaming, or write it before its spans; 20 spans before it are intact; correct the program that wrote it, or remove the span"].assert_eq(&error);
 }
 
 fn gzip(bytes: &[u8]) -> Vec<u8> {
@@ -241,9 +242,9 @@ fn a_truncated_compressed_input_yields_its_complete_spans() {
             let spans = report.traces.spans.len();
             assert!(spans > set.spans.len() / 4, "{format}: {spans} of {}", set.spans.len());
             let error = report.error.unwrap();
-            assert!(matches!(error, FormatError::Cut { .. }), "{format}: {error:?}");
+            let FormatError::Cut { position, .. } = &error else { panic!("{format}: {error:?}") };
             assert_eq!(error.whole_spans(), spans);
-            assert!(error.to_string().contains("of the decoded content"), "{error}");
+            assert!(position.is_unpacked, "{error}");
         }
     }
 }
@@ -393,12 +394,27 @@ fn only_a_position_in_decoded_content_says_so() {
     let utf16: Vec<u8> =
         format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
 
-    for (input, is_decoded) in [(text.as_bytes(), false), (&utf16[..], true)] {
+    for (input, is_decoded, message) in [
+        (
+            text.as_bytes(),
+            false,
+            expect![
+                "the OTLP JSON lines ends at byte 63 (line 1, column 64) before it is complete; 0 spans before it are intact (`raftlens convert --partial` extracts them); copy the file again, or wait until it is written"
+            ],
+        ),
+        (
+            &utf16[..],
+            true,
+            expect![
+                "the OTLP JSON lines ends at byte 63 of the decoded content (line 1, column 64) before it is complete; 0 spans before it are intact (`raftlens convert --partial` extracts them); copy the file again, or wait until it is written"
+            ],
+        ),
+    ] {
         let error = read_partial(input).error.unwrap();
         let FormatError::Cut { position, .. } = &error else { panic!("{error:?}") };
 
         assert_eq!((position.byte, position.is_unpacked), (text.len(), is_decoded));
-        assert_eq!(error.to_string().contains("of the decoded content"), is_decoded, "{error}");
+        message.assert_eq(&error.to_string());
     }
 }
 

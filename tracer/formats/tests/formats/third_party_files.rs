@@ -1,5 +1,6 @@
 //! Files from other producers: accepted deviations, and the positions of errors.
 
+use expect_test::expect;
 use raftlens_formats::{Format, FormatError, Warning, read, read_partial, write_file};
 use raftlens_model::{SpanId, SpanKind, Status, TraceId, TraceSet, Value};
 
@@ -46,21 +47,38 @@ fn resource_and_scope_may_follow_their_spans() {
 #[test]
 fn invalid_values_are_reported_with_their_position() {
     for (fields, expected) in [
-        (r#""startTimeUnixNano":-1"#, "-1 is out of range"),
-        (r#""startTimeUnixNano":1.79e18"#, "not an exact integer"),
-        (r#""startTimeUnixNano":"soon""#, "\"soon\" is not an integer"),
-        (r#""kind":"2nd""#, "\"2nd\" is not an integer"),
-        (r#""attributes":{"a":1}"#, "expected a list of attributes"),
-        (r#""attributes":[{"key":"b","value":{"bytesValue":"!"}}]"#, "not base64"),
+        (
+            r#""startTimeUnixNano":-1"#,
+            expect!["-1 is out of range, expected an integer from 0 to 18446744073709551615"],
+        ),
+        (
+            r#""startTimeUnixNano":1.79e18"#,
+            expect![
+                "1.79e18 is not an exact integer, expected an integer from 0 to 18446744073709551615"
+            ],
+        ),
+        (
+            r#""startTimeUnixNano":"soon""#,
+            expect![[
+                r#""soon" is not an integer from 0 to 18446744073709551615, expected digits"#
+            ]],
+        ),
+        (r#""kind":"2nd""#, expect![[r#""2nd" is not an integer of 64 bits, expected digits"#]]),
+        (r#""attributes":{"a":1}"#, expect!["found an object, expected a list of attributes"]),
+        (
+            r#""attributes":[{"key":"b","value":{"bytesValue":"!"}}]"#,
+            expect!["bytesValue is not base64: Invalid symbol 33, offset 0."],
+        ),
     ] {
         let text = one_span(fields);
         let error = read(text.as_bytes()).unwrap_err();
-        let FormatError::Invalid { position, whole_spans: 0, .. } = &error else {
+        let FormatError::Invalid { position, whole_spans: 0, reason, .. } = &error else {
             panic!("{fields} gave {error:?}");
         };
         assert_eq!(position.line, 2, "{error}");
         let message = error.to_string();
-        assert!(message.contains(expected), "{message}");
+        expected.assert_eq(reason);
+        assert!(message.contains(reason), "{message}");
         assert!(message.contains("byte 1") && message.contains("correct the program"), "{message}");
     }
 }

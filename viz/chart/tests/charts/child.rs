@@ -12,6 +12,12 @@ pub(crate) struct Outcome {
 }
 
 impl Outcome {
+    /// Returns the standard error with `DIR` in place of the program's directory.
+    pub(crate) fn messages(&self) -> String {
+        let directory = self.directory.path().canonicalize().unwrap();
+        self.stderr.trim_end().replace(directory.to_str().unwrap(), "DIR")
+    }
+
     pub(crate) fn read(&self, file: &str) -> String {
         String::from_utf8_lossy(&fs::read(self.directory.path().join(file)).unwrap()).into_owned()
     }

@@ -3,6 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
+use expect_test::expect;
 use raftlens_chart::{Options, chart, chart_beside};
 use tracing::level_filters::LevelFilter;
 use tracing::{Instrument as _, debug_span, info_span};
@@ -154,7 +155,7 @@ fn a_guard_that_is_not_bound_gets_advice() {
         let _ = chart("flow.dot");
         info_span!("bake").in_scope(|| {});
     });
-    assert!(outcome.stderr.contains("`let _ =` drops it at once"), "{}", outcome.stderr);
+    expect!["raftlens-chart: DIR/flow.dot is not written, because no span was recorded. Add `#[instrument]` to some functions, or enable their level in `Options::level`. If the guard is not bound with `let _chart =`, do that, since `let _ =` drops it at once"].assert_eq(&outcome.messages());
 }
 
 #[test]
@@ -193,11 +194,7 @@ fn beside_a_logger_it_enables_nothing() {
         assert_eq!(LevelFilter::current(), LevelFilter::WARN);
         assert!(info_span!("raft.read").is_disabled());
     });
-    assert!(
-        outcome.stderr.contains("enable their level in the logger's filter"),
-        "{}",
-        outcome.stderr
-    );
+    expect!["raftlens-chart: DIR/flow.dot is not written, because no span was recorded. Add `#[instrument]` to some functions, or enable their level in the logger's filter (for tower-http, as in `RUST_LOG=info,tower_http=debug`). If the guard is not bound with `let _chart =`, do that, since `let _ =` drops it at once"].assert_eq(&outcome.messages());
 }
 
 #[test]
@@ -223,7 +220,7 @@ fn a_later_subscriber_whose_logs_are_lost_is_named() {
         let _ = tracing_subscriber::registry().try_init();
         info_span!("serve").in_scope(|| {});
     });
-    assert!(outcome.stderr.contains("its logs are lost"), "{}", outcome.stderr);
+    expect!["raftlens-chart: the program has created a subscriber after the chart became the global one; if that was for `try_init()`, its logs are lost: pass it to `chart_beside` instead"].assert_eq(&outcome.messages());
 }
 
 #[test]

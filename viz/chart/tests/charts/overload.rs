@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use expect_test::expect;
 use raftlens_chart::{Guard, Options};
 use tracing::{Instrument as _, Span, info_span};
 
@@ -85,7 +86,8 @@ fn below_an_open_span_subtrees_are_dropped_and_rare_steps_are_not() {
 
     let dot = outcome.read("flow.dot");
     let rows = calls(&dot, "row");
-    assert!(rows < 100_000 && dot.contains("a sample of its calls"), "{dot}");
+    assert!(rows < 100_000, "{dot}");
+    expect!["a sample of its calls"].assert_eq(sample_note(&dot, "row"));
     assert_eq!([calls(&dot, "lookup"), calls(&dot, "sum")], [rows; 2], "{dot}");
     assert!(["row", "lookup"].iter().all(|name| node(&dot, name).contains("total ≥ ")), "{dot}");
 
@@ -98,6 +100,14 @@ fn below_an_open_span_subtrees_are_dropped_and_rare_steps_are_not() {
 fn node<'a>(dot: &'a str, name: &str) -> &'a str {
     let label = format!("label=\"{name}\\n");
     dot.lines().find(|line| line.contains(&label)).unwrap_or_else(|| panic!("no {name}: {dot}"))
+}
+
+/// Returns the line of a node's label that marks its figures as a sample.
+fn sample_note<'a>(dot: &'a str, name: &str) -> &'a str {
+    let mut lines = node(dot, name).split('"').flat_map(|value| value.split("\\n"));
+    lines
+        .find(|line| line.contains("sample"))
+        .unwrap_or_else(|| panic!("{name} is no sample: {dot}"))
 }
 
 #[test]
@@ -116,7 +126,7 @@ fn rare_routes_of_a_busy_callsite_remain_and_only_the_busy_one_is_a_sample() {
     });
 
     let dot = outcome.read("flow.dot");
-    assert!(node(&dot, "GET /ping").contains("a sample of its calls"), "{dot}");
+    expect!["a sample of its calls"].assert_eq(sample_note(&dot, "GET /ping"));
     for route in ["POST /login", "POST /export", "POST /reset"] {
         assert_eq!(calls(&dot, route), 2, "{dot}");
         assert!(!node(&dot, route).contains("sample"), "{dot}");

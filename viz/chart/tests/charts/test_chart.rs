@@ -4,6 +4,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::time::Duration;
 
+use expect_test::expect;
 use raftlens_chart::TestChart;
 use tokio::task::yield_now;
 use tracing::{Instrument as _, info_span, instrument};
@@ -52,14 +53,23 @@ async fn a_difference_says_how_to_update_the_file() {
         return;
     }
 
-    for (file, text) in [(GOLDEN, "the test now calls refund"), ("missing.svg", "missing.svg: ")] {
+    let message_for = |file| {
         let chart = TestChart::start();
         info_span!("refund").in_scope(|| {});
 
         let panic = catch_unwind(AssertUnwindSafe(|| chart.assert_matches(file))).unwrap_err();
-        let message = panic.downcast_ref::<String>().unwrap();
-        assert!(message.contains("RAFTLENS_UPDATE=1") && message.contains(text), "{message}");
-    }
+        let message = *panic.downcast::<String>().unwrap();
+        assert!(message.contains("RAFTLENS_UPDATE=1"), "{message}");
+        message
+    };
+    expect!["the test now calls refund"].assert_eq(&change_of(&message_for(GOLDEN), "refund"));
+    assert!(message_for("missing.svg").contains("missing.svg: "));
+}
+
+/// Returns the first line of a failure message that has `key`.
+fn change_of(message: &str, key: &str) -> String {
+    let line = message.lines().find(|line| line.contains(key));
+    line.unwrap_or_else(|| panic!("no {key} in {message}")).trim().to_owned()
 }
 
 #[test]
@@ -143,6 +153,7 @@ async fn a_new_png_or_pdf_is_compared_by_its_calls_whatever_its_picture() {
     }
 
     let folder = tempfile::tempdir().unwrap();
+    let mut changes = Vec::new();
     for name in ["routes.png", "routes.pdf"] {
         let path = folder.path().join(name);
         write_in_child(NAME, &path);
@@ -160,8 +171,10 @@ async fn a_new_png_or_pdf_is_compared_by_its_calls_whatever_its_picture() {
         info_span!("audit").in_scope(|| {});
         let panic = catch_unwind(AssertUnwindSafe(|| chart.assert_matches(&path))).unwrap_err();
         let message = panic.downcast_ref::<String>().unwrap();
-        assert!(message.contains("the test now calls audit"), "{message}");
+        changes.push(change_of(message, "audit"));
     }
+    changes.dedup();
+    expect!["the test now calls audit"].assert_eq(&changes.join("\n"));
 }
 
 /// Spawns one call, and aborts it while it waits if `is_aborted`.
@@ -199,6 +212,7 @@ async fn a_new_cancellation_fails_in_each_format() {
     }
 
     let folder = tempfile::tempdir().unwrap();
+    let mut changes = Vec::new();
     for name in names {
         let path = folder.path().join(name);
         write_in_child(NAME, &path);
@@ -211,8 +225,10 @@ async fn a_new_cancellation_fails_in_each_format() {
         send_mail(true).await;
         let panic = catch_unwind(AssertUnwindSafe(|| chart.assert_matches(&path))).unwrap_err();
         let message = panic.downcast_ref::<String>().unwrap();
-        assert!(message.contains("mail is now cancelled"), "{message}");
+        changes.push(change_of(message, "cancelled"));
     }
+    changes.dedup();
+    expect!["send_mail → mail is now cancelled"].assert_eq(&changes.join("\n"));
 }
 
 /// Runs a test in a process of its own, in which it writes its chart to `path`.

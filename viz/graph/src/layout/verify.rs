@@ -188,6 +188,8 @@ pub(crate) fn crosses(a: &Point, b: &Point, rect: &Rect) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use expect_test::expect;
+
     use super::super::geometry::{PlacedEdge, Size, SizedEdge, SizedNode};
     use super::*;
 
@@ -227,10 +229,8 @@ mod tests {
         assert!(violations_after(|placed| placed.boxes[1].x = 5.0)[0].contains("overlap"));
         assert!(violations_after(|placed| placed.boxes[1].x = f64::NAN)[0].contains("outside"));
         assert!(violations_after(|placed| placed.boxes[1].width = 7.0)[0].contains("resized"));
-        assert!(
-            violations_after(|placed| placed.arrows[0].points[0].x = 15.0)[0]
-                .contains("does not end at")
-        );
+        expect!["edge 0 does not end at node 0"]
+            .assert_eq(&violations_after(|placed| placed.arrows[0].points[0].x = 15.0)[0]);
         assert!(violations_after(|placed| placed.arrows[0].label = None)[0].contains("lost"));
         let on_node = Rect { x: 8.0, y: 3.0, width: 4.0, height: 4.0 };
         assert!(

@@ -1,8 +1,11 @@
 //! Style attributes in DOT files: sizes, peripheries, fonts, arrowheads and links. Unsupported
 //! styles are simplified and counted.
 
+use expect_test::expect;
 use raftlens_graph::internal::{Size, sized};
 use raftlens_graph::{DotOptions, DrawOptions, FlowGraph, draw};
+
+use crate::labels::labels_with;
 
 fn read(text: &str) -> FlowGraph {
     FlowGraph::from_dot(text.as_bytes(), &DotOptions::default()).unwrap()
@@ -115,7 +118,8 @@ fn simplified_styles_are_counted_and_reported() {
     let skipped = read(text).left_out;
     assert_eq!((skipped.colors, skipped.heads), (2, 2));
     let drawn = svg(text);
-    assert!(drawn.contains("2 unknown colours, 2 unsupported arrowhead shapes"), "{drawn}");
+    expect!["not drawn: 2 unknown colours, 2 unsupported arrowhead shapes"]
+        .assert_eq(&labels_with(&drawn, "arrowhead"));
     let known = read("digraph{a[color=\"/blues9/3\"]a->b[arrowhead=odiamond color=red]}").left_out;
     assert_eq!((known.colors, known.heads), (0, 0));
 }

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use expect_test::expect;
 use raftlens_graph::EdgeKind;
 use raftlens_graph::from_source::{
     CallKind, FlowOptions, SourceError, SourceGraph, UnresolvedReason, flow_graph,
@@ -161,6 +162,17 @@ fn unresolved_calls_are_listed_and_not_guessed() {
     assert_eq!(whys, expected.iter().map(|(text, why)| (*text, why)).collect::<Vec<_>>());
 }
 
+/// Returns the sorted messages about skipped source, without the directories of their files.
+fn left_out(graph: &SourceGraph) -> Vec<String> {
+    let mut skipped = graph.left_out.clone();
+    for source in &mut skipped {
+        source.file = Path::new(&*source.file).file_name().unwrap().to_str().unwrap().into();
+    }
+    let mut messages = Vec::from_iter(skipped.iter().map(ToString::to_string));
+    messages.sort();
+    messages
+}
+
 #[test]
 fn modules_are_followed_and_tests_are_skipped() {
     let graph = read(&[
@@ -177,11 +189,10 @@ fn modules_are_followed_and_tests_are_skipped() {
     let names: Vec<&str> = graph.functions.iter().map(|item| item.name.as_str()).collect();
     assert_eq!(names, ["f", "main"]);
     assert_eq!(graph.functions[0].module, "first_one::deep::leaf");
-    let mut skipped: Vec<String> = graph.left_out.iter().map(ToString::to_string).collect();
-    skipped.sort();
+    let skipped = left_out(&graph);
     assert_eq!(skipped.len(), 2, "{skipped:?}");
-    assert!(skipped[0].contains("far.rs: line 1, column 22: "), "{skipped:?}");
-    assert!(skipped[1].contains("lib.rs: line 1, column 43: file not found for `mod lost`"));
+    assert!(skipped[0].starts_with("far.rs: line 1, column 22: "), "{skipped:?}");
+    expect!["lib.rs: line 1, column 43: file not found for `mod lost`"].assert_eq(&skipped[1]);
 }
 
 #[test]
@@ -254,9 +265,8 @@ fn invalid_files_are_skipped_with_their_position() {
     fs::write(dir.path().join("bytes.rs"), b"fn a() {}\n\xff\xfe").unwrap();
     fs::write(dir.path().join("open.rs"), "fn a() {\n  \"no end").unwrap();
     let graph = SourceGraph::read(&[dir.path().to_owned()]).unwrap();
-    let mut all: Vec<String> = graph.left_out.iter().map(ToString::to_string).collect();
-    all.sort();
-    assert!(all[0].contains("bytes.rs: line 2, column 1: byte 0xff is not UTF-8"), "{all:?}");
+    let all = left_out(&graph);
+    expect!["bytes.rs: line 2, column 1: byte 0xff is not UTF-8"].assert_eq(&all[0]);
     assert!(all[1].contains("open.rs: line 2, column 3: "), "{all:?}");
     assert_eq!(graph.functions.len(), 1);
 

@@ -7,6 +7,7 @@
     reason = "a test stops, and says what it skips"
 )]
 
+use expect_test::expect;
 use raftlens_graph::internal::{
     EdgeHints, Embedded, Layout, LayoutError, Point, Size, SizedCluster, SizedEdge, SizedGraph,
     SizedNode, layout_violations, sized,
@@ -376,7 +377,8 @@ fn subgraphs_are_drawn_up_to_the_parser_depth_limit_long_test() {
     let svg = drawn("500 groups", &nested(500)).unwrap();
     assert_eq!(svg.matches("class=\"box ").count(), 500);
     let error = drawn("501 groups", &nested(501)).unwrap_err();
-    assert!(error.contains("nested more than 500 deep"), "{error}");
+    expect!["line 1, column 13791: subgraphs are nested more than 500 deep: flatten them"]
+        .assert_eq(&error);
 }
 
 #[test]

@@ -16,6 +16,7 @@ mod fuzz_source;
 mod golden;
 mod hard_graphs;
 mod hostile;
+mod labels;
 mod mermaid_parser;
 mod mutated;
 #[cfg(feature = "pdf")]

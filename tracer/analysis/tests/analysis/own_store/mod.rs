@@ -6,9 +6,10 @@ mod writes;
 
 use std::ops::Range;
 
+use expect_test::{Expect, expect};
 use raftlens_analysis::internal::analysis::pipeline::Pipeline;
 use raftlens_analysis::internal::attribution::capabilities::Coverage;
-use raftlens_analysis::{Cause, Options, SpanMapping};
+use raftlens_analysis::{Cause, Explanation, Options, Place, SpanMapping};
 use raftlens_formats::internal::format;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value};
@@ -110,24 +111,60 @@ impl Cluster {
     }
 
     #[track_caller]
-    fn assert_verdict(&self, cause: Cause, sentence: &str) {
-        assert_eq!(self.verdicts(), [(cause, sentence.to_owned())]);
+    fn assert_verdict(&self, cause: Cause, at_fault: &str) {
+        assert_eq!(self.verdicts(), [(cause, at_fault.to_owned())]);
+    }
+
+    /// Asserts the verdict on the only slow read, where only the headline tells it from others of its cause.
+    #[track_caller]
+    fn assert_headline(&self, cause: Cause, headline: &Expect) {
+        self.assert_headlines(1, cause, headline);
+    }
+
+    /// As [`Cluster::assert_headline`], for `count` slow reads with the same verdict.
+    #[track_caller]
+    fn assert_headlines(&self, count: usize, cause: Cause, headline: &Expect) {
+        let verdicts = explanations(self.traces());
+        let found = Vec::from_iter(verdicts.iter().map(|it| (it.cause, &it.headline)));
+        assert_eq!(found, vec![(cause, &verdicts[0].headline); count]);
+        headline.assert_eq(&verdicts[0].headline);
     }
 }
 
-fn verdicts(traces: TraceSet) -> Vec<(Cause, String)> {
+fn explanations(traces: TraceSet) -> Vec<Explanation> {
     let mut options = Options::embedded();
     options.top = 100;
     let mut pipeline = Pipeline::new(&options);
     pipeline.add(traces);
     let reads = pipeline.finish().reads;
     let slow = reads.groups().into_iter().flat_map(|(_, group)| group.slowest.clone());
-    slow.map(|read| (read.verdict.cause, read.verdict.headline)).collect()
+    slow.map(|read| read.verdict).collect()
 }
 
-const LATE_HEARTBEAT: &str = "network delay store 1 -> store 2, or CPU starvation";
+/// Returns the cause and the [`places`] of each slow read.
+fn verdicts(traces: TraceSet) -> Vec<(Cause, String)> {
+    explanations(traces).iter().map(|verdict| (verdict.cause, places(verdict))).collect()
+}
+
+/// Returns the stores and links at fault, sorted, as in `1->2,3`.
+fn places(verdict: &Explanation) -> String {
+    let id = |place: &Place| match place {
+        Place::Store(id) => *id,
+        other => panic!("{other:?} is no store"),
+    };
+    let name = |place: &Place| match place {
+        Place::Link(ends) => format!("{}->{}", id(&ends[0]), id(&ends[1])),
+        store => id(store).to_string(),
+    };
+    let mut names = Vec::from_iter(verdict.at_fault.iter().map(name));
+    names.sort();
+    names.join(",")
+}
+
+const LATE_HEARTBEAT: &str = "1->2";
 /// The heartbeat to store 2 is late, and both messages of store 3.
-const SLOW_LINK: &str = "network delay between store 1 and stores 2 and 3, or CPU starvation";
+/// Of [`Cluster::with_slow_quorum`]: both heartbeats are late, and so is the ack of store 3.
+const SLOW_LINK: &str = "1->2,1->3,3->1";
 
 #[test]
 fn a_clean_run_has_no_verdict() {
@@ -136,11 +173,14 @@ fn a_clean_run_has_no_verdict() {
 
 #[test]
 fn a_slow_link_and_apply_lag_are_named() {
-    Cluster::new().with_slow_quorum().assert_verdict(Cause::QuorumNetwork, SLOW_LINK);
+    Cluster::new().with_slow_quorum().assert_headline(
+        Cause::QuorumNetwork,
+        &expect!["network delay between store 1 and stores 2 and 3, or CPU starvation"],
+    );
     let mut cluster = Cluster::new();
     cluster.read(T, &[(2, 1, 2)], 300);
     cluster.background("apply_batch", 1, T + 3..T + 302);
-    cluster.assert_verdict(Cause::ApplyLagLeader, "apply lag on store 1");
+    cluster.assert_headline(Cause::ApplyLagLeader, &expect!["apply lag on store 1"]);
 }
 
 pub(crate) fn findings(cluster: &Cluster, threshold_ns: Option<u64>) -> Vec<String> {
@@ -179,45 +219,60 @@ fn a_read_that_another_round_confirmed_is_explained_by_its_own_late_heartbeat() 
             _ => {}
         }
     }
-    cluster.assert_verdict(Cause::QuorumSlow, "slow quorum on store 1 (the slow voter is unknown)");
+    cluster.assert_headline(
+        Cause::QuorumSlow,
+        &expect!["slow quorum on store 1 (the slow voter is unknown)"],
+    );
     let attempt = cluster.spans.iter_mut().rfind(|span| &*span.name == "raft.read_index").unwrap();
     attempt.attributes.push(Attribute { key: "message.from_store".into(), value: Value::Int(2) });
-    cluster.assert_verdict(Cause::QuorumNetwork, LATE_HEARTBEAT);
+    cluster.assert_headline(
+        Cause::QuorumNetwork,
+        &expect!["network delay store 1 -> store 2, or CPU starvation"],
+    );
 }
 
 #[test]
 fn rpc_handler_time_distinguishes_a_slow_voter_from_a_slow_return_link() {
-    for (handler_ms, cause, sentence) in [
-        (0, Cause::QuorumNetwork, "network delay store 2 -> store 1, or CPU starvation"),
-        (298, Cause::QuorumVoter, "Raft thread on store 2 slow to ack"),
+    for (handler_ms, cause, headline) in [
+        (0, Cause::QuorumNetwork, expect!["network delay store 2 -> store 1, or CPU starvation"]),
+        (298, Cause::QuorumVoter, expect!["Raft thread on store 2 slow to ack"]),
     ] {
         let mut cluster = Cluster::new();
         cluster.read(T, &[(2, 1, 300)], 0);
         let handler = cluster.spans.iter_mut().rfind(|span| span.resource == 2).unwrap();
         (handler.kind, handler.end_ns) = (SpanKind::Server, handler.start_ns + handler_ms * MS);
-        cluster.assert_verdict(cause, sentence);
+        cluster.assert_headline(cause, &headline);
     }
 }
 
 #[test]
 fn the_activity_of_the_completing_voter_replaces_the_link() {
-    for (span, cause, sentence) in [
-        ("raft.persist", Cause::DiskSync, "slow Raft log fsync on store 2"),
-        ("rotate_logs", Cause::RuntimeStall, "worker on store 2 blocked by `rotate_logs`"),
-        ("raft.apply", Cause::QuorumVoter, "slow apply blocked the Raft thread on store 2"),
+    for (span, cause, headline) in [
+        ("raft.persist", Cause::DiskSync, expect!["slow Raft log fsync on store 2"]),
+        ("rotate_logs", Cause::RuntimeStall, expect!["worker on store 2 blocked by `rotate_logs`"]),
+        (
+            "raft.apply",
+            Cause::QuorumVoter,
+            expect!["slow apply blocked the Raft thread on store 2"],
+        ),
     ] {
         let mut cluster = Cluster::new().with_slow_quorum();
         cluster.background(span, 2, T - 50..T + 298);
-        cluster.assert_verdict(cause, sentence);
+        cluster.assert_headline(cause, &headline);
         let mut cluster = Cluster::new().with_slow_quorum();
         cluster.background(span, 3, T - 50..T + 298);
         if span == "raft.apply" {
             // There were writes, so the input lacks their fsyncs.
-            let unobserved =
-                "waited for store 2, whose fsyncs are not in the input: disk, CPU or network";
-            cluster.assert_verdict(Cause::QuorumSlow, unobserved);
+            cluster.assert_headline(
+                Cause::QuorumSlow,
+                &expect![
+                    "waited for store 2, whose fsyncs are not in the input: disk, CPU or network"
+                ],
+            );
         } else {
-            cluster.assert_verdict(Cause::QuorumNetwork, SLOW_LINK);
+            // An fsync of store 3 explains its late heartbeat.
+            let links = if span == "raft.persist" { "1->2,3->1" } else { SLOW_LINK };
+            cluster.assert_verdict(Cause::QuorumNetwork, links);
         }
     }
 }
@@ -256,18 +311,29 @@ fn delayed_requests(delays_ms: [u64; 3]) -> Cluster {
 #[test]
 fn reads_that_waited_in_the_socket_of_a_blocked_node_are_slow() {
     let mut cluster = delayed_requests([400, 301, 202]);
-    let stalled = "store 1 stalled (blocked worker, GC pause or CPU starvation)";
-    assert_eq!(cluster.verdicts(), vec![(Cause::RuntimeStall, stalled.to_owned()); 3]);
+    cluster.assert_headlines(
+        3,
+        Cause::RuntimeStall,
+        &expect!["store 1 stalled (blocked worker, GC pause or CPU starvation)"],
+    );
     cluster.background("rotate_logs", 1, T - 10..T + 399);
-    let blocked = "worker on store 1 blocked by `rotate_logs`";
-    assert_eq!(cluster.verdicts(), vec![(Cause::RuntimeStall, blocked.to_owned()); 3]);
+
+    cluster.assert_headlines(
+        3,
+        Cause::RuntimeStall,
+        &expect!["worker on store 1 blocked by `rotate_logs`"],
+    );
     // A flight recorder keeps only those, and for no latency that it could see.
     cluster.spans.retain(|span| span.end_ns >= T * MS);
     for read in cluster.spans.iter_mut().filter(|span| &*span.name == "raft.read") {
         let reason = Value::Str("manual".into());
         read.attributes.push(Attribute { key: "raftlens.kept".into(), value: reason });
     }
-    assert_eq!(cluster.verdicts(), vec![(Cause::RuntimeStall, blocked.to_owned()); 3]);
+    cluster.assert_headlines(
+        3,
+        Cause::RuntimeStall,
+        &expect!["worker on store 1 blocked by `rotate_logs`"],
+    );
     // A slow link from the client preserves their spacing, and is no fault of the store.
     assert_eq!(delayed_requests([400; 3]).verdicts(), []);
 }
@@ -280,7 +346,10 @@ fn a_failed_attempt_explains_the_time_until_the_retry() {
     cluster.span("raft.read_index", 1, Some(read), T..T + 100);
     cluster.set("error.type", Value::Str("leader_changed".into()));
     cluster.span("raft.read_index", 1, Some(read), T + 500..T + 502);
-    cluster.assert_verdict(Cause::LeaderChange, "the store lost its leader during the read");
+    cluster.assert_headline(
+        Cause::LeaderChange,
+        &expect!["the store lost its leader during the read"],
+    );
 }
 
 #[test]
@@ -296,7 +365,8 @@ fn any_subset_of_the_messages_gives_the_same_or_a_coarser_verdict() {
         }
         let mut bits = (0..4).map(|bit| dropped >> bit & 1);
         traces.spans.retain(|span| !is_slow_step(span) || bits.next() == Some(0));
-        let [(cause, sentence)] = &verdicts(traces)[..] else { panic!("not one slow read") };
+        let [verdict] = &explanations(traces)[..] else { panic!("not one slow read") };
+        let (cause, sentence) = (&verdict.cause, &verdict.headline);
         let expected = if dropped & 0b11 == 0 { Cause::QuorumNetwork } else { Cause::QuorumSlow };
         assert_eq!(*cause, expected, "{dropped:04b}: {sentence}");
         assert!(!sentence.contains("store 3"), "{dropped:04b}: {sentence}");
@@ -306,8 +376,8 @@ fn any_subset_of_the_messages_gives_the_same_or_a_coarser_verdict() {
 #[test]
 fn a_dump_of_mostly_slow_reads_has_slow_reads() {
     // Without a faster message, a clock offset looks like a delay in one direction.
-    let round_trip = "network delay between store 1 and store 2, or CPU starvation";
-    for (baseline_samples, sentence) in [(0, round_trip), (3, LATE_HEARTBEAT)] {
+    let round_trip = "1->2,2->1";
+    for (baseline_samples, links) in [(0, round_trip), (3, LATE_HEARTBEAT)] {
         let mut cluster = Cluster { spans: Vec::new(), trace: 0 };
         for number in 0..20 + baseline_samples {
             let (ms, reason) = if number < 20 { (300, "slow") } else { (2, "baseline") };
@@ -315,7 +385,7 @@ fn a_dump_of_mostly_slow_reads_has_slow_reads() {
             let kept = Attribute { key: "raftlens.kept".into(), value: Value::Str(reason.into()) };
             cluster.spans[read.0 as usize - 1].attributes.push(kept);
         }
-        assert_eq!(cluster.verdicts(), vec![(Cause::QuorumNetwork, sentence.to_owned()); 20]);
+        assert_eq!(cluster.verdicts(), vec![(Cause::QuorumNetwork, links.to_owned()); 20]);
     }
 }
 
@@ -338,7 +408,7 @@ fn a_mapping_gives_existing_spans_their_roles() {
         coverage.capabilities.iter().find(|capability| capability.name == name).unwrap().found
     };
     assert_eq!((coverage.reads, found("apply lag"), found("quorum wait")), (21, 21, 0));
-    assert_eq!(verdicts(traces), [(Cause::ApplyLagLeader, "apply lag on store 1".to_owned())]);
+    assert_eq!(verdicts(traces), [(Cause::ApplyLagLeader, "1".to_owned())]);
     for (text, advice) in [("raft.read", "raft.read=get"), ("read=get", "raft.read_index")] {
         assert!(text.parse::<SpanMapping>().unwrap_err().to_string().contains(advice));
     }

@@ -1,5 +1,7 @@
 //! Verdicts on reads in groups of any size, and on reads that their client cancelled.
 
+use raftlens_test_support::snapshot::lines_with;
+
 use super::*;
 
 /// Store 1 leads, and the learners follow the voters.
@@ -78,14 +80,17 @@ fn the_links_of_all_voters_that_could_have_completed_the_majority_are_blamed() {
         };
         cluster.read_in(shape, (reader, T), is_linked, delay_ms);
 
-        let voters = match shape.voters {
-            3 => "2 and 3",
-            4 => "3 and 4",
-            5 => "3, 4 and 5",
-            _ => "4, 5, 6 and 7",
+        let links = match shape.voters {
+            3 => "1->2,1->3",
+            4 => "1->3,1->4",
+            5 => "1->3,1->4,1->5",
+            _ => "1->4,1->5,1->6,1->7",
         };
-        let link = format!("network delay from store 1 to stores {voters}, or CPU starvation");
-        assert_eq!(cluster.verdicts(), [(Cause::QuorumNetwork, link)], "{shape:?} {reader}");
+        assert_eq!(
+            cluster.verdicts(),
+            [(Cause::QuorumNetwork, links.to_owned())],
+            "{shape:?} {reader}"
+        );
     });
 }
 
@@ -109,20 +114,27 @@ fn a_link_alone_is_blamed_only_where_stalls_are_recorded() {
     let mut cluster = Cluster::new().with_slow_quorum();
     cluster.background("raft.stall", 2, 0..0);
     cluster.set("wait.mailbox_ns", Value::Int(0));
-    cluster
-        .assert_verdict(Cause::QuorumNetwork, "network delay between store 1 and stores 2 and 3");
+    cluster.assert_headline(
+        Cause::QuorumNetwork,
+        &expect!["network delay between store 1 and stores 2 and 3"],
+    );
     // A node that runs between short stalls would have handled the heartbeat.
     for at in (T + 10..T + 300).step_by(10) {
         cluster.background("raft.stall", 2, at..at);
         cluster.set("wait.mailbox_ns", Value::Int(8 * MS as i64));
     }
-    cluster
-        .assert_verdict(Cause::QuorumNetwork, "network delay between store 1 and stores 2 and 3");
+    cluster.assert_headline(
+        Cause::QuorumNetwork,
+        &expect!["network delay between store 1 and stores 2 and 3"],
+    );
 }
 
 #[test]
 fn a_cancellation_is_named_unless_the_read_was_slow_by_then() {
-    for (ms, label, advice) in [(2, "cancelled", "client"), (300, "disk_sync", "fsync")] {
+    for (ms, label, advice, evidence) in [
+        (2, "cancelled", "client", expect!["cancelled by the client after 2.00 ms"]),
+        (300, "disk_sync", "fsync", expect!["cancelled by the client after 300 ms"]),
+    ] {
         let mut cluster = Cluster::new();
         cluster.background("raft.persist", 1, T..T + ms);
         cluster.trace += 1;
@@ -134,9 +146,7 @@ fn a_cancellation_is_named_unless_the_read_was_slow_by_then() {
         let read = pipeline.finish().reads.groups()[0].1.slowest[0].clone();
         assert_eq!(read.verdict.label, label);
         assert!(read.next_step().contains(advice));
-        assert!(
-            read.verdict.evidence.iter().any(|line| line.starts_with("cancelled by the client"))
-        );
+        evidence.assert_eq(&lines_with(&read.verdict.evidence.join("\n"), "cancelled"));
         let coverage = Coverage::new(&Assembly::new(&cluster.traces()));
         assert!(coverage.capabilities.iter().all(|row| row.name != "elections" || row.found == 0));
     }

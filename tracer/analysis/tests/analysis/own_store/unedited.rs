@@ -3,6 +3,7 @@
 
 use raftlens_analysis::internal::show::request_view::RequestView;
 use raftlens_analysis::{Analysis, Confidence, GapKind, Population};
+use raftlens_test_support::snapshot::lines_with;
 
 use super::*;
 
@@ -116,7 +117,7 @@ fn immediate_rejections_have_the_rank_of_their_outage_and_set_no_threshold() {
 
     let analysis = cluster.analysis();
     let first = analysis.report().first_finding().unwrap();
-    assert!(first.headline.starts_with("the leader, store 1, vanished"), "{analysis}");
+    expect!["the leader, store 1, vanished"].assert_eq(&first.headline);
     assert_eq!(analysis.report().budget(Population::Reads).unwrap().slow, 1);
 }
 
@@ -140,7 +141,7 @@ fn an_election_span_shows_a_leader_of_which_nothing_else_is_recorded() {
     cluster.set("message.from_store", Value::Int(1));
     cluster.set("raft.region_id", Value::Int(1));
     let headline = cluster.analysis().report().first_finding().unwrap().headline.clone();
-    assert_eq!(headline, "the leader, store 1, vanished");
+    expect!["the leader, store 1, vanished"].assert_eq(&headline);
 }
 
 #[test]
@@ -301,7 +302,7 @@ fn a_vanished_leader_is_named_although_a_read_is_retried_on_its_successor() {
 
     let analysis = cluster.analysis();
     let first = analysis.report().first_finding().unwrap();
-    assert!(first.headline.starts_with("the leader, store 1, vanished"), "{analysis}");
+    expect!["the leader, store 1, vanished"].assert_eq(&first.headline);
 }
 
 impl Cluster {
@@ -338,7 +339,10 @@ fn a_blocking_apply_is_named_by_the_role_of_its_store() {
     let mut leader = with_follower_reads();
     leader.follower_read(T, 300, 1);
     leader.background("raft.apply", 1, T..T + 300);
-    leader.assert_verdict(Cause::ApplyLagLeader, "slow apply blocked the Raft thread on store 1");
+    leader.assert_headline(
+        Cause::ApplyLagLeader,
+        &expect!["slow apply blocked the Raft thread on store 1"],
+    );
 
     // The store's own RPC has forwarded this write, so it has no role.
     let mut follower = with_follower_reads();
@@ -359,7 +363,8 @@ fn many_short_stalls_are_cited_with_their_sum() {
     let analysis = cluster.analysis();
     let finding = analysis.report().first_finding().unwrap();
     assert_eq!(finding.label, "runtime_stall");
-    assert!(format!("{finding:?}").contains("stalls add up to 210 ms"), "{finding:?}");
+    expect!["in the example: stalls add up to 210 ms of its waits"]
+        .assert_eq(&lines_with(&finding.evidence.join("\n"), "210 ms"));
 }
 
 /// Store 2 leads and serves a read every 50 ms, except from 4 s to 5 s.

@@ -57,9 +57,9 @@ impl Cluster {
     }
 
     #[track_caller]
-    fn assert_write(&self, cause: Cause, sentence: &str) {
+    fn assert_write(&self, cause: Cause, at_fault: &str) {
         let verdict = self.slow_write().verdict;
-        assert_eq!((verdict.cause, &*verdict.headline), (cause, sentence));
+        assert_eq!((verdict.cause, &*places(&verdict)), (cause, at_fault));
     }
 }
 
@@ -74,7 +74,7 @@ fn a_write_passes_through_its_five_wait_states() {
     let shares: Vec<_> = shares.map(|at| (at.state, (at.to_ns - at.from_ns) / MS)).collect();
     use WaitState::{ApplyLag, Applying, Mailbox, Quorum, RaftLog};
     assert_eq!(shares, [(Mailbox, 5), (RaftLog, 40), (Quorum, 3), (ApplyLag, 2), (Applying, 7)]);
-    assert_eq!(write.verdict.headline, "slow Raft log fsync on store 1");
+    expect!["slow Raft log fsync on store 1"].assert_eq(&write.verdict.headline);
 }
 
 #[test]
@@ -82,11 +82,11 @@ fn replication_names_the_link_or_the_fsync_of_the_follower_that_committed() {
     let mut cluster = Cluster::with_writes(true);
     cluster.write(T, 0, &[(2, 39, 40), (3, 1, 90)], 1);
     cluster.background("raft.persist", 3, T + 1..T + 30);
-    cluster.assert_write(Cause::QuorumNetwork, SLOW_LINK);
+    cluster.assert_write(Cause::QuorumNetwork, "1->2,3->1");
     let mut cluster = Cluster::with_writes(true);
     cluster.write(T, 0, &[(2, 1, 40), (3, 90, 91)], 1);
     cluster.background("raft.persist", 2, T + 1..T + 39);
-    cluster.assert_write(Cause::DiskSync, "slow Raft log fsync on store 2");
+    cluster.assert_write(Cause::DiskSync, "2");
 }
 
 #[test]
@@ -101,9 +101,11 @@ fn routine_fsyncs_of_other_writes_do_not_hide_a_slow_link() {
 fn a_queued_write_is_explained_by_what_blocked_the_raft_loop() {
     let mut cluster = Cluster::with_writes(true);
     cluster.write(T, 30, &[(2, 1, 2)], 1);
-    cluster.assert_write(Cause::PollerBusy, "queued for the Raft thread on store 1");
+    cluster.assert_write(Cause::PollerBusy, "1");
+    expect!["queued for the Raft thread on store 1"]
+        .assert_eq(&cluster.slow_write().verdict.headline);
     cluster.background("raft.persist", 1, T - 5..T + 30);
-    cluster.assert_write(Cause::DiskSync, "slow Raft log fsync on store 1");
+    cluster.assert_write(Cause::DiskSync, "1");
 }
 
 #[test]
@@ -116,16 +118,19 @@ fn a_bare_write_is_explained_by_the_spans_around_it() {
         }
         cluster
     };
-    let fsync = |store| format!("slow Raft log fsync on store {store}");
-    let unknown = "no recorded span accounts for the slow write on store 1";
-    with(&[("raft.persist", 1, 1..30)]).assert_write(Cause::DiskSync, &fsync(1));
-    with(&[("raft.apply", 1, 5..41)]).assert_write(Cause::ApplyLagLeader, "apply lag on store 1");
-    with(&[("raft.persist", 2, 1..90), ("raft.persist", 3, 1..30)])
-        .assert_write(Cause::DiskSync, &fsync(3));
+
+    with(&[("raft.persist", 1, 1..30)]).assert_write(Cause::DiskSync, "1");
+    with(&[("raft.apply", 1, 5..41)]).assert_write(Cause::ApplyLagLeader, "1");
+    let both = with(&[("raft.persist", 2, 1..90), ("raft.persist", 3, 1..30)]);
+    both.assert_write(Cause::DiskSync, "2,3");
+    expect!["slow Raft log fsync on store 3"].assert_eq(&both.slow_write().verdict.headline);
     // One slow follower delays nothing, unless the write ended with it.
-    with(&[("raft.persist", 3, 1..30)]).assert_write(Cause::Unknown, unknown);
-    with(&[("raft.persist", 3, 1..39)]).assert_write(Cause::DiskSync, &fsync(3));
-    with(&[]).assert_write(Cause::Unknown, unknown);
+    let unknown = with(&[("raft.persist", 3, 1..30)]).slow_write().verdict;
+    assert_eq!(unknown.cause, Cause::Unknown);
+    expect!["no recorded span accounts for the slow write on store 1"].assert_eq(&unknown.headline);
+    with(&[("raft.persist", 3, 1..39)]).assert_write(Cause::DiskSync, "3");
+    let bare = with(&[]).slow_write().verdict;
+    assert_eq!((bare.cause, bare.headline), (unknown.cause, unknown.headline));
 }
 
 #[test]

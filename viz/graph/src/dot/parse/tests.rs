@@ -1,5 +1,7 @@
 //! Tests that parse errors have a location and a hint, and that huge inputs are parsed or rejected.
 
+use expect_test::expect;
+
 use super::super::preprocess::Source;
 use super::*;
 
@@ -10,23 +12,26 @@ fn refused(text: &str) -> DotError {
 #[test]
 fn errors_have_a_position_and_a_hint() {
     let table = [
-        ("", "x.dot: line 1, column 1: no graph found: expected `digraph NAME {`"),
+        ("", expect!["x.dot: line 1, column 1: no graph found: expected `digraph NAME {`"]),
         (
             "digraph a {\n  b -> \n}",
-            "x.dot: line 3, column 1: expected a node name or a subgraph, found `}`",
+            expect!["x.dot: line 3, column 1: expected a node name or a subgraph, found `}`"],
         ),
         (
             "digraph a {\n  读 -> \"c\n}",
-            "x.dot: line 2, column 8: unterminated string: close it with `\"`",
+            expect![[r#"x.dot: line 2, column 8: unterminated string: close it with `"`"#]],
         ),
         (
             "digraph { a -- b }",
-            "x.dot: line 1, column 13: expected `->` in this kind of graph, found `--`",
+            expect!["x.dot: line 1, column 13: expected `->` in this kind of graph, found `--`"],
         ),
-        ("digraph { a?b }", "x.dot: line 1, column 12: unexpected character '?': quote the name"),
+        (
+            "digraph { a?b }",
+            expect!["x.dot: line 1, column 12: unexpected character '?': quote the name"],
+        ),
     ];
     for (text, expected) in table {
-        assert_eq!(refused(text).to_string(), expected);
+        expected.assert_eq(&refused(text).to_string());
     }
 }
 

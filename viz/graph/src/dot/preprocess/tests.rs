@@ -1,5 +1,7 @@
 //! Tests of macro expansion, preserved text and error locations.
 
+use expect_test::expect;
+
 use super::*;
 
 fn expanded(text: &str) -> String {
@@ -93,22 +95,42 @@ fn positions_map_to_the_original_files() {
     assert_eq!(at("\"red"), ("a.dot".to_owned(), 4, 1));
     assert_eq!(at("@"), ("a.dot".to_owned(), 5, 5));
     let errors = [
-        ("#include \"self.h\"", "too many nested includes"),
-        ("\n#include \"none.h\"", "line 2, column 1: #include \"none.h\": file not found"),
-        ("#include none", "expected a quoted file name"),
-        ("#if 1\n", "line 1, column 1: unterminated #if"),
-        ("#endif", "#endif without #if"),
-        ("#if (\n#endif", "invalid condition"),
+        (
+            "#include \"self.h\"",
+            expect![[
+                r#"DIR/self.h: line 1, column 1: #include "self.h": too many nested includes; is there a cycle?"#
+            ]],
+        ),
+        (
+            "\n#include \"none.h\"",
+            expect![[
+                r#"DIR/a.dot: line 2, column 1: #include "none.h": file not found; put it next to this file, or pass its directory with -I"#
+            ]],
+        ),
+        (
+            "#include none",
+            expect!["DIR/a.dot: line 1, column 1: #include none: expected a quoted file name"],
+        ),
+        ("#if 1\n", expect!["DIR/a.dot: line 1, column 1: unterminated #if: close it with #endif"]),
+        ("#endif", expect!["DIR/a.dot: line 1, column 1: #endif without #if: remove it"]),
+        (
+            "#if (\n#endif",
+            expect![
+                "DIR/a.dot: line 1, column 1: #if (: invalid condition; use numbers, names, defined(NAME), !, &&, ||, == and !="
+            ],
+        ),
         (
             "#define f(x) x\nf(1,2)",
-            "line 2, column 1: wrong number of arguments for macro f: expected 1",
+            expect![
+                "DIR/a.dot: line 2, column 1: wrong number of arguments for macro f: expected 1"
+            ],
         ),
-        ("#define 1", "expected a macro name"),
-        ("#error no", "#error: no"),
+        ("#define 1", expect!["DIR/a.dot: line 1, column 1: #define 1: expected a macro name"]),
+        ("#error no", expect!["DIR/a.dot: line 1, column 1: #error: no"]),
     ];
     for (text, expected) in errors {
         let error = read(text).unwrap_err().to_string();
-        assert!(error.contains(expected), "{text}: {error}");
+        expected.assert_eq(&error.replace(dir.to_str().unwrap(), "DIR"));
     }
     std::fs::remove_dir_all(dir).unwrap();
 }

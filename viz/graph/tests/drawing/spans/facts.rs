@@ -1,10 +1,12 @@
 //! What a chart of spans says about small programs, and what it must not say.
 
+use expect_test::expect;
 use raftlens_graph::{DrawOptions, EdgeKind, FlowGraph, Format, Options, draw};
 use raftlens_model::{Attribute, Span, SpanKind, TraceSet, Value};
 
 use super::golden::traces;
 use super::programs::check_layout;
+use crate::labels::labels_with;
 
 pub(super) fn chart(traces: &TraceSet) -> FlowGraph {
     FlowGraph::call_flow(traces, &Options::default()).unwrap()
@@ -91,7 +93,8 @@ fn a_link_between_calls_of_one_function_is_no_recursion() {
     spans.spans[1].links.push(raftlens_model::Link { attributes: Vec::new(), ..link });
 
     let dot = text(&spans, Format::Dot);
-    assert!(dot.contains("one call leads to the next") && !dot.contains("recursive"), "{dot}");
+    expect!["one call leads to the next"].assert_eq(&labels_with(&dot, "next"));
+    assert!(!dot.contains("recursive"), "{dot}");
 }
 
 #[test]
@@ -186,10 +189,8 @@ fn a_child_that_starts_after_its_parent_is_a_hand_off() {
 
     let graph = chart(&spans);
     assert_eq!(graph.edges().next().unwrap().3.kind, EdgeKind::Data);
-    assert_eq!(
-        graph.title,
-        "redirect: 1 request of 10.0 ms, with later work until at least 600 ms"
-    );
+    expect!["redirect: 1 request of 10.0 ms, with later work until at least 600 ms"]
+        .assert_eq(&graph.title);
 }
 
 #[test]
@@ -306,7 +307,8 @@ fn a_step_within_its_sibling_is_concurrent_only_on_another_thread() {
 #[test]
 fn a_fan_out_says_how_many_calls_run_at_once() {
     let spans = traces("sync 0 100\n  copy 0 40\n  copy 2 30\n  copy 4 60\n  copy 45 90");
-    assert!(text(&spans, Format::Dot).contains("concurrent, up to 3 at once"));
+    expect!["concurrent, up to 3 at once"]
+        .assert_eq(&labels_with(&text(&spans, Format::Dot), "at once"));
 }
 
 #[test]
@@ -324,7 +326,7 @@ fn a_span_that_is_entered_again_is_not_recursive() {
 #[test]
 fn a_median_that_hides_most_of_the_time_has_the_mean_beside_it() {
     let with_last = |end| text(&traces(&format!("get 0 1\nget 10 11\nget 20 {end}")), Format::Dot);
-    assert!(with_last(48).contains("3× · median 1.00 ms, mean 10.0 ms"));
+    expect!["3× · median 1.00 ms, mean 10.0 ms"].assert_eq(&labels_with(&with_last(48), "mean"));
     assert!(!with_last(23).contains("mean"));
 }
 
@@ -360,7 +362,8 @@ fn a_fan_out_says_how_long_its_caller_waits() {
         format!("answer {at} {end}\n  ask {at} {fast}\n  ask {at} {fast}\n  ask {at} {slow}\n")
     };
     let dot = text(&traces(&[0, 200, 400].map(request).concat()), Format::Dot);
-    assert!(dot.contains("median 12.0 ms") && dot.contains("all take 90.0 ms on average"), "{dot}");
+    assert!(dot.contains("median 12.0 ms"), "{dot}");
+    expect!["all take 90.0 ms on average"].assert_eq(&labels_with(&dot, "average"));
 }
 
 #[test]
@@ -374,7 +377,8 @@ fn short_requests_without_callees_are_left_to_the_legend() {
         .filter(|it| it.parent_span_id.is_none())
         .for_each(|it| it.kind = SpanKind::Server);
     assert_eq!(titles(&chart(&spans)), ["upload", "store"]);
-    assert!(text(&spans, Format::Svg).contains("not drawn: ping and ready"));
+    expect!["not drawn: ping and ready"]
+        .assert_eq(&labels_with(&text(&spans, Format::Svg), "ready"));
 }
 
 #[test]
@@ -383,9 +387,6 @@ fn a_round_of_a_raft_thread_is_no_request() {
         "async_snapshot 0 9\n  get 1 8\nasync_snapshot 10 19\n  get 11 18\npoll 20 29\n  step 21 28\npoll 30 39\n  step 31 38",
     );
     spans.spans.iter_mut().for_each(|span| set(span, "raft.store_id", Value::Int(1)));
-    assert!(
-        chart(&spans).title.ends_with("2 requests and 2 other calls"),
-        "{}",
-        chart(&spans).title
-    );
+    expect!["async_snapshot and poll: 2 requests and 2 other calls"]
+        .assert_eq(&chart(&spans).title);
 }

@@ -1,5 +1,6 @@
 //! A chart of spans on a page: its size, frames, figures and names.
 
+use expect_test::expect;
 use raftlens_graph::internal::{ContextTree, Edits, Limits, Scope, draw_with_geometry};
 use raftlens_graph::{DrawOptions, FlowGraph, Format, Heat, Options, draw};
 use raftlens_model::internal::assemble::Assembly;
@@ -191,7 +192,21 @@ fn a_group_with_a_recorded_call_has_no_dotted_edge() {
     let limits = Limits { max_nodes: Some(3), edits, ..Limits::default() };
     let graph = tree.chart(&limits, &|_| ()).unwrap().graph;
     assert_eq!(titles(&graph), ["main", "load", "3 more"]);
-    assert!(!visible(&graph).concat().contains("no call is recorded"));
+    expect![[r#"
+        main: 1 run of 100 ms
+        Total time in which each step runs. One without a count runs once per call of its caller
+        main
+        100 ms
+        load
+        40.0 ms
+        3 more
+        3× · 57.0 ms
+        some only during
+        calls, in order of start
+        the most time
+        self time
+        not drawn: parse, print and tick"#]]
+    .assert_eq(&visible(&graph).join("\n"));
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! What a chart of spans is about, and what it leaves out.
 
+use expect_test::expect;
 use raftlens_graph::internal::{ContextTree, Edits, Limits, Scope};
 use raftlens_graph::{Format, Options};
 use raftlens_model::internal::assemble::Assembly;
@@ -8,6 +9,7 @@ use raftlens_model::{SpanKind, TraceSet, Value};
 use super::facts::{chart, set, text, titles};
 use super::golden::traces;
 use super::page::edited;
+use crate::labels::labels_with;
 
 /// Returns `count` requests of 50 ms from the first second on, and other spans. A name in capitals is a client's.
 fn server(count: u64, others: &str) -> TraceSet {
@@ -32,7 +34,8 @@ fn the_legend_names_minor_roots_and_an_option_draws_them() {
     let spans =
         server(3, "PING 0 1 failed\nPING 1070 1071\nSCAN 5 9\nmigrate 10 90\n  alter 20 80");
     assert_eq!(titles(&chart(&spans)), ["/rent", "price", "migrate", "alter"]);
-    assert!(text(&spans, Format::Svg).contains(">not drawn: SCAN and PING (1 root span failed)<"));
+    expect!["not drawn: SCAN and PING (1 root span failed)"]
+        .assert_eq(&labels_with(&text(&spans, Format::Svg), "SCAN"));
 
     let all = edited(&spans, Edits { has_all_roots: true, ..Edits::default() });
     assert_eq!(titles(&all), ["/rent", "price", "migrate", "alter", "PING", "SCAN"]);
@@ -116,5 +119,6 @@ fn rare_calls_of_an_idle_process_are_no_run() {
 fn nested_http_requests_are_no_recursion() {
     let spans = traces("POST 0 90\n  POST 10 80\n    POST 20 70\n      POST 30 60");
     let dot = text(&spans, Format::Dot);
-    assert!(dot.contains("leads to POST again") && !dot.contains("recursive"), "{dot}");
+    expect!["leads to POST again"].assert_eq(&labels_with(&dot, "again"));
+    assert!(!dot.contains("recursive"), "{dot}");
 }

@@ -1,5 +1,7 @@
 //! A chart says only what the source does, and accepts names as people type them.
 
+use expect_test::expect;
+
 use super::*;
 use crate::input::from_source::TargetOs;
 
@@ -97,12 +99,10 @@ fn features_select_one_build_and_a_module_is_read_once() {
     assert_eq!(drawn(&["river"], false), ["turn -> sail", "turn -> pump"]);
     assert_eq!(drawn(&["mill/water"], true), ["turn -> pump"]);
     assert!(read(&[], true).unwrap().find_functions("pump").is_empty());
-    assert!(
-        read(&["wind,steam"], false)
-            .unwrap_err()
-            .to_string()
-            .contains("no crate has the feature \"steam\"")
-    );
+    let error = read(&["wind,steam"], false).unwrap_err().to_string();
+    let (_directory, reason) = error.split_once(": ").unwrap();
+    expect![[r#"no crate has the feature "steam"; the features are: default, river, water, wind"#]]
+        .assert_eq(reason);
 }
 
 #[test]

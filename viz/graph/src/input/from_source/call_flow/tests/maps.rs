@@ -1,5 +1,7 @@
 //! Maps: one node per function, the state and the values between them, and an author's emphasis.
 
+use expect_test::expect;
+
 use super::*;
 use crate::graph::annotations::Mark;
 use crate::input::from_source::call_flow::recipe::{Recipe, Snapshot};
@@ -268,7 +270,8 @@ fn an_unresolved_call_is_a_remark_and_no_edge() {
     let graph = map(code, "root = 'pack'\nshow = ['Oak::write']");
 
     assert_eq!((graph.node_count(), graph.edge_count()), (2, 0));
-    assert!(graph.annotations.legend.join(" ").contains("no resolved call leads to Oak::write"));
+    expect!["no resolved call leads to Oak::write, but an unresolved one in pack may"]
+        .assert_eq(&graph.annotations.legend.join("\n"));
     assert_eq!(graph.annotations.warnings.len(), 1);
 }
 
@@ -349,7 +352,8 @@ fn a_match_turns_one_variant_into_another_and_an_author_can_remove_an_edge() {
     let hidden = "hide-edges = [{ from = 'Light::Red', to = 'Move::Stop' }, { from = 'look', to = 'drive' }]";
     let graph = map(code, &format!("{keys}{hidden}"));
     assert_eq!(data_edges(&graph), ["Light::Green -> Move::Go: "]);
-    assert!(graph.annotations.warnings[0].contains("no edge leads from \"look\""));
+    expect![[r#"`hide-edges`: no edge leads from "look" to "drive""#]]
+        .assert_eq(&graph.annotations.warnings[0]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use expect_test::expect;
 use raftlens_model::conventions::{FILE, LINE, QUEUE};
 use raftlens_model::{Attribute, Span, SpanId, TraceId, TraceSet, Value};
 
@@ -186,11 +187,7 @@ fn a_span_of_a_dependency_is_counted_and_keeps_its_name() {
         (node(&graph, "open").owner.concat(), &node(&graph, "open").note),
         ("toll".into(), &None)
     );
-    assert!(
-        graph.warnings()[0].starts_with("1 of 18 spans were not placed"),
-        "{:?}",
-        graph.warnings()
-    );
+    expect![[r#"1 of 18 spans were not placed in the source: 1 in files that were not read (pass a dependency or an example as a further source), such as "open" (/deps/toll-1.0.0/src/lib.rs:8)"#]].assert_eq(&graph.warnings()[0]);
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Guards are stated once, and a condition says what it tests.
 
+use expect_test::expect;
+
 use super::call_sites::{drawn, steps};
 use super::*;
 
@@ -25,7 +27,8 @@ fn a_guard_frames_the_next_step_alone_unless_guards_are_off() {
 
     let quiet = drawn(&format!("fn commit() {{ {body} }}"), "guards = false").unwrap();
     assert_eq!(steps(&quiet)[0], "write");
-    assert!(quiet.annotations.legend[0].starts_with("guards are not drawn"));
+    expect!["guards are not drawn: an early exit may skip any step"]
+        .assert_eq(&quiet.annotations.legend[0]);
 }
 
 #[test]
