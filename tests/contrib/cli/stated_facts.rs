@@ -72,7 +72,8 @@ fn a_handled_failure_is_stated_and_a_call_that_always_fails_is_a_finding() {
     assert!(some.contains(" 2 40 web load banner: no upstream in * ms"), "{some}");
     assert!(!some.contains("errors:"), "{some}");
 
-    let all = json_of(&with_failed_calls(|_| true), &["slow", "in.json"]);
+    let directory = with_failed_calls(|_| true);
+    let all = json_of(&directory, &["slow", "in.json"]);
     let finding = &all["findings"][0];
     assert_eq!([&finding["label"], &finding["component"]["operation"]], ["errors", "load banner"]);
     assert_eq!(finding["error_rates"][1], 1.0);
