@@ -57,9 +57,10 @@ test-prost: setup
 	PROTOC=$${PROTOC:-$$(CARGO="$(CARGO)" sh .ci/protoc)} && export PROTOC && \
 		$(BUILD) check --profile ci --locked --manifest-path core/prost/Cargo.toml --features sim --all-targets
 
-# Type-checks the CLI with the features of `make demo`.
+# Type-checks the CLI with the features of `make demo`, and with the backends but not the forwarder.
 test-features: setup
-	$(BUILD) check --profile test --locked --no-default-features --features rocksdb --bin raftlens
+	$(BUILD) check --locked --no-default-features --features rocksdb --bin raftlens
+	$(CARGO) check --locked --no-default-features --features backends --bin raftlens
 
 # Model-checks the leader lease and the flight recorder's blocks.
 loom: setup
