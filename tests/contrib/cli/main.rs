@@ -6,6 +6,7 @@ mod program;
 #[path = "../../support/sandbox.rs"]
 mod sandbox;
 
+mod baseline_changes;
 mod bundles;
 mod changes;
 mod injected_services;

@@ -86,3 +86,18 @@ fn a_comparison_prints_both_groups() {
     // Three more come after the last slow one, and so outside of the period that is compared.
     assert_has(&report, "324 calls, p50 10.0 ms");
 }
+
+#[test]
+fn the_headline_and_the_table_of_outliers_count_the_same_calls() {
+    // Only one of the two operations that call the step has outliers.
+    let mut spans = Spans::default();
+    for number in 0..300 {
+        request(&mut spans, number * 1_013, if number % 23 == 7 { 400 } else { 10 + number % 3 });
+        let other = spans.add(None, "GET /felt", number * 1_013 + 500, 12);
+        spans.add(Some(other), "shear", number * 1_013 + 501, 10);
+    }
+
+    let report = spans.printed();
+    expect![""].assert_eq(&passage_with(&report, "outliers:"));
+    expect![""].assert_eq(&passage_with(&report, "affected:"));
+}

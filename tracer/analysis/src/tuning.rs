@@ -5,7 +5,9 @@
 //!
 //! | finding | least size |
 //! |---|---|
-//! | regression against a baseline | component 3 times as slow and its requests 10% slower, or 1.5 times and 30% |
+//! | regression against a baseline | component 3 times as slow and its requests 10% slower, or 1.5 times and 30%; if nearly every call is slower (AUC ≥ 0.9), both 10% |
+//! | more calls | 1.5 times as many, and their requests 10% slower than in a baseline, or 30% in a window |
+//! | fewer calls | 2% of the spans lack a call that 90% made in the baseline, or all lack one |
 //! | regression in a window | its requests 30% slower; 12 requests on each side |
 //! | burst (10 to 30 s), outliers | their requests twice as slow |
 //! | attribute | calls twice as slow (1.5 times with AUC ≥ 0.9), their requests 10% slower |
@@ -119,6 +121,8 @@ pub struct Tuning {
     /// Largest share of the earlier calls that a version may have and still be a deployment.
     pub max_early_version_share: f64,
 
+    /// Largest share of an operation's spans that may lack a call, for that call to be usual.
+    pub max_omitted_share: f64,
     /// Most growth of all calls, relative to that of one callee's, for traffic to be rerouted.
     pub max_rerouted_growth: f64,
 
@@ -207,6 +211,7 @@ pub const TUNING: Tuning = Tuning {
     common_label_share: 0.5,
     max_early_version_share: 0.1,
 
+    max_omitted_share: 0.1,
     max_rerouted_growth: 0.5,
 
     min_stall_ns: 10_000_000,

@@ -242,7 +242,9 @@ impl Finding {
             ),
             None if self.impact.affected == 0 || !self.is_current() => return None,
             None if self.basis == Basis::OneTrace && self.impact.counts.others == 0 => return None,
-            None if self.is_counted() => return Some(count(self.impact.affected, "request")),
+            None if self.impact.share_of == ShareOf::Requests => {
+                return Some(count(self.impact.affected, "request"));
+            }
             // A message may wait after the response, which is no part of the time of all requests.
             None if self.impact.share_of == ShareOf::AllTime
                 && self.service().pattern == Some(Pattern::Queue) =>

@@ -38,6 +38,7 @@ labels! {
     Burst = "burst",
     Errors = "errors",
     MoreCalls = "more calls",
+    FewerCalls = "fewer calls",
     NewCall = "new call",
     SlowInstance = "slow instance",
     SlowSubset = "slow subset",

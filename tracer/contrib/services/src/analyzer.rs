@@ -258,7 +258,9 @@ impl Analyzer {
     /// Decides which requests are slow, and which others the candidates delay.
     fn slow<'a>(&self, cx: &Context<'_>, candidates: impl Iterator<Item = &'a Candidate>) -> Slow {
         let mut is_affected = vec![false; self.data.current().len()];
-        for candidate in candidates.filter(|it| !it.is_outcome() && !it.is_chronic) {
+        for candidate in
+            candidates.filter(|it| !it.is_outcome() && !it.is_absence() && !it.is_chronic)
+        {
             for (row, _) in render::affected_rows(cx, candidate) {
                 is_affected[row as usize] = true;
             }

@@ -64,7 +64,7 @@ pub enum ShareOf {
     ExcessTime,
     /// The duration of all requests, for time that typical requests lose too.
     AllTime,
-    /// The number of all requests, for failures.
+    /// The number of all requests, for failures and missing calls.
     Requests,
 }
 

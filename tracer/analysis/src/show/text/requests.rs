@@ -4,6 +4,7 @@ use super::table_size::TableSize;
 use super::{Text, budget, causes, caveats, details, findings, operations, stated, steps};
 use crate::analysis::{Budget, CauseTable, Finding, Options, Population, Section, ShareOf};
 use crate::results::figures::{count, duration};
+use crate::results::label::FindingLabel;
 use crate::results::parts::joined_rows;
 use crate::show::document::Document;
 
@@ -137,7 +138,11 @@ impl Text<'_> {
 
         let mut shown = found.to_vec();
         if !self.has_own_size(document) {
-            shown.retain(|finding| finding.is_current() && harm(finding, by_cause) >= MIN_HARM);
+            shown.retain(|finding| {
+                // The harm of a call that was not made is neither time nor a recorded failure.
+                let is_unmeasured = finding.label == FindingLabel::FewerCalls.as_str();
+                finding.is_current() && (is_unmeasured || harm(finding, by_cause) >= MIN_HARM)
+            });
             shown.truncate(BRIEF_FINDINGS);
         }
         shown.truncate(top);

@@ -42,7 +42,7 @@ pub(super) fn candidate(cx: &Context<'_>, periods: Periods<'_>) -> Option<Candid
         let [before, after] = [1, 0].map(|side| traffic.per_request(cx, calls, side));
         if after >= before * TUNING.volume_ratio {
             let added_ns = (after - before) * normal_ns(cx, calls);
-            if slows_its_requests(cx, calls, added_ns * traffic.requests[0]) {
+            if slows_its_requests(cx, periods, calls, added_ns * traffic.requests[0]) {
                 increases.push((added_ns, operation, [before, after]));
             }
         }
@@ -104,15 +104,23 @@ impl Traffic {
 }
 
 /// Whether `added_ns` is a regression of the target's requests that make these calls.
-fn slows_its_requests(cx: &Context<'_>, calls: &[Placed], added_ns: f64) -> bool {
+fn slows_its_requests(
+    cx: &Context<'_>,
+    periods: Periods<'_>,
+    calls: &[Placed],
+    added_ns: f64,
+) -> bool {
     let (mut requests, mut total_ns) = (0.0, 0.0);
     for of_row in calls.chunk_by(|one, other| one.row == other.row).filter(|it| it[0].side == 0) {
         let row = cx.data.row(of_row[0].row);
         requests += row.weight;
         total_ns += row.weight * row.net_ns() as f64;
     }
-    added_ns >= (total_ns - added_ns) * TUNING.diffuse_slowdown
-        && added_ns >= requests * TUNING.min_excess_ns
+
+    // A period was searched for, so more is asked of it.
+    let least =
+        if periods == Periods::Baseline { TUNING.min_slowdown } else { TUNING.diffuse_slowdown };
+    added_ns >= (total_ns - added_ns) * least && added_ns >= requests * TUNING.min_excess_ns
 }
 
 /// Returns the time of the target's calls, with that of their descendants.

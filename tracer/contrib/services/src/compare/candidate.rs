@@ -5,6 +5,7 @@ use raftlens_analysis::internal::results::finding::{Pattern, Window};
 use raftlens_analysis::internal::tuning::TUNING;
 
 use super::effect::{Claim, Effect, Rate};
+use super::missing_calls::MissingCall;
 use super::periods::Periods;
 use crate::extract::dataset::Dataset;
 use crate::extract::series::{AllSeries, ComponentKey, Observation};
@@ -23,6 +24,8 @@ pub(crate) enum Basis {
     Global,
     /// An operation that is called more often; calls per request before and after.
     MoreCalls([f64; 2]),
+    /// An operation that lacks a call which it made in the baseline.
+    FewerCalls(MissingCall),
     /// Failures, without a comparison.
     Failures,
     /// A second mode of durations.
@@ -156,6 +159,11 @@ impl Candidate {
     /// Whether it is about failures.
     pub(crate) fn is_outcome(&self) -> bool {
         self.rates.is_some()
+    }
+
+    /// Whether it is about calls that were not made, and so has no time.
+    pub(crate) fn is_absence(&self) -> bool {
+        matches!(self.basis, Basis::FewerCalls(_))
     }
 
     /// Returns the excess time of each request with a claim, in nanoseconds, by row.

@@ -64,6 +64,14 @@ impl Effect {
         self.ratio() >= TUNING.regression_ratio && self.consistent_ns() > 0.0
     }
 
+    /// Whether nearly every call of the target is slower than those of the reference, and beyond the tolerance.
+    pub(crate) fn has_shifted(&self) -> bool {
+        self.auc >= TUNING.confirmed_auc
+            && self.ln_p_value < TUNING.strict_alpha.ln()
+            && self.ratio() >= 1.0 + TUNING.min_slowdown
+            && self.consistent_ns() > 0.0
+    }
+
     pub(crate) fn z_score(&self) -> f64 {
         z_score(self.ln_p_value)
     }
@@ -190,6 +198,19 @@ impl Rate {
         self.with += weight * with;
         self.all += weight;
         self.squares += weight * weight;
+    }
+
+    /// Counts the fraction `part` of a request, without the property.
+    pub(crate) fn add_part(&mut self, weight: f64, part: f64) {
+        self.all += weight * part;
+        self.squares += weight * weight * part;
+    }
+
+    /// Counts the requests of `other`, of which all or none have the property.
+    pub(crate) fn merge(&mut self, other: Rate, has_property: bool) {
+        self.with += if has_property { other.all } else { 0.0 };
+        self.all += other.all;
+        self.squares += other.squares;
     }
 
     /// Returns the mean over requests of the fraction of their observations with a property.

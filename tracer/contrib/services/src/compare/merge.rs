@@ -23,6 +23,9 @@ const MIN_SPECIFIC_RATIO: f64 = 0.1;
 
 /// Returns the findings in the order of the report.
 pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate> {
+    // Calls that were not made claim no time, and rank after everything new that does.
+    let absences = Vec::from_iter(all.extract_if(.., |candidate| candidate.is_absence()));
+
     all.retain_mut(|candidate| restrict_to_slow_requests(cx, candidate));
     let stage = |candidate: &Candidate| match candidate.basis {
         Basis::Global | Basis::Attribute if is_of_whole_requests(candidate) => 3,
@@ -80,6 +83,8 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
             }
         }
     }
+
+    merged.extend(absences);
 
     // Against a baseline, tails differ by chance and as a side effect, so bare outliers do not lead.
     let only_describes = |candidate: &Candidate| match candidate.basis {

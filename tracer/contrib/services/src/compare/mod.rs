@@ -3,7 +3,7 @@
 //!
 //! | two groups by | their times | their errors | their number |
 //! |---|---|---|---|
-//! | the baseline or a period (`periods.rs`) | `slower_service.rs` | `errors.rs` | `call_counts.rs` |
+//! | the baseline or a period (`periods.rs`) | `slower_service.rs` | `errors.rs` | `call_counts.rs`, `missing_calls.rs` |
 //! | an instance, an attribute or a second mode | `subsets.rs` | `errors.rs` | |
 //!
 //! `effect.rs` is the test of any two groups. `patterns.rs` weighs the patterns that were counted within
@@ -14,6 +14,7 @@ pub(crate) mod candidate;
 pub(super) mod effect;
 mod errors;
 mod merge;
+pub(crate) mod missing_calls;
 pub(crate) mod new_errors;
 pub(super) mod novelty;
 mod patterns;

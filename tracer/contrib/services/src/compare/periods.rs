@@ -11,7 +11,7 @@ use raftlens_formats::internal::threads::Threads;
 
 use super::candidate::{Basis, Candidate, Context};
 use super::effect::{Effect, compare};
-use super::{call_counts, errors, novelty, slower_service};
+use super::{call_counts, errors, missing_calls, novelty, slower_service};
 use crate::extract::dataset::Dataset;
 use crate::extract::series::{ComponentKey, Observation, Series};
 use crate::select::change_point::find_window;
@@ -59,6 +59,11 @@ impl Periods<'_> {
             }
         }
         groups.map(Cow::Owned)
+    }
+
+    /// Whether the target is slower by enough. A period was searched for, so it needs the full ratio.
+    pub(crate) fn has_regressed(self, effect: &Effect) -> bool {
+        effect.has_regressed() || self == Periods::Baseline && effect.has_shifted()
     }
 
     /// Returns the period of the target, unless that is the whole input.
@@ -213,7 +218,11 @@ pub(super) fn compare_periods(cx: &Context<'_>, periods: Periods<'_>) -> Vec<Can
     let mut found = slower_service::candidates(cx, periods);
     found.extend(errors::in_period(cx, periods));
     found.extend(call_counts::candidate(cx, periods));
-    let Some(window) = periods.window() else { return found };
+    let Some(window) = periods.window() else {
+        // A period is found by slow or failed calls, which explain the calls that it lacks.
+        found.extend(missing_calls::candidates(cx));
+        return found;
+    };
 
     for candidate in &mut found {
         candidate.window = Some(window);

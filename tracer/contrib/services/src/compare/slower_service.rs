@@ -33,14 +33,14 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods<'_>) -> Vec<Candidat
         (effects.iter().collect(), Vec::new());
     let mut unclear = None;
     for _ in 0..EXAMINED_MAX {
-        let scores = scores(cx, &rest);
+        let scores = scores(cx, periods, &rest);
         let best = scores.iter().max_by(|a, b| a.1.total_ns().total_cmp(&b.1.total_ns()));
         let Some((service, score)) = best.filter(|suspect| suspect.1.total_ns() > 0.0) else {
             break;
         };
         let belongs = |effect: &mut &Effect| ends(cx, effect.key).contains(service);
         let mut own: Vec<&Effect> =
-            rest.extract_if(.., belongs).filter(|effect| effect.has_regressed()).collect();
+            rest.extract_if(.., belongs).filter(|effect| periods.has_regressed(effect)).collect();
         own.sort_by(|a, b| b.consistent_ns().total_cmp(&a.consistent_ns()));
         let mut candidate =
             Candidate::from_effects(Basis::Regression, own.into_iter().cloned().collect());
@@ -108,14 +108,18 @@ fn ends<'a>(cx: &Context<'a>, key: ComponentKey) -> [&'a str; 2] {
 }
 
 /// Returns the excess time that points to each service.
-fn scores<'a>(cx: &Context<'a>, effects: &[&Effect]) -> BTreeMap<&'a str, Score> {
+fn scores<'a>(
+    cx: &Context<'a>,
+    periods: Periods<'_>,
+    effects: &[&Effect],
+) -> BTreeMap<&'a str, Score> {
     // For each pair of services: the excess time, the calls, and the calls that regressed.
     let mut edges: BTreeMap<[&str; 2], [f64; 3]> = BTreeMap::new();
     for effect in effects {
         let edge = edges.entry(ends(cx, effect.key)).or_default();
         let calls = effect.latency[1].count as f64;
         edge[1] += calls;
-        if effect.has_regressed() {
+        if periods.has_regressed(effect) {
             edge[0] += effect.consistent_ns();
             edge[2] += calls * effect.consistency();
         }
@@ -153,16 +157,11 @@ fn is_regression(
     let norm = effects.clone().map(|effect| effect.consistent_ns().powi(2)).sum::<f64>().sqrt();
     let z_score =
         effects.map(|effect| effect.consistent_ns() * effect.z_score()).sum::<f64>() / norm;
+    let main = candidate.effects.first();
+    let may_be_noise = main.is_some_and(|it| it.ratio() < TUNING.slow_ratio && !it.has_shifted());
     let (alpha, least_slowdown) = match periods {
-        // Noisy neighbours alone slow a component severalfold, but that costs little overall.
-        Periods::Baseline
-            if candidate
-                .effects
-                .first()
-                .is_some_and(|effect| effect.ratio() < TUNING.slow_ratio) =>
-        {
-            (TUNING.alpha, TUNING.diffuse_slowdown)
-        }
+        // Noisy neighbours alone slow some calls of a component severalfold, but that costs little overall.
+        Periods::Baseline if may_be_noise => (TUNING.alpha, TUNING.diffuse_slowdown),
         Periods::Baseline => (TUNING.alpha, TUNING.min_slowdown),
         Periods::Window(window, _) if window.is_burst() => {
             (TUNING.strict_alpha, TUNING.outlier_slowdown)
@@ -224,8 +223,11 @@ fn overall_effect(cx: &Context<'_>, periods: Periods<'_>, effects: &[Effect]) ->
     let whole = compare(ComponentKey::REQUEST, &target, &reference)?;
     let added_ns: f64 = effects.iter().map(|effect| effect.excess_ns).sum();
     let normal_ns = whole.expected_ns * whole.latency[1].count as f64;
-    let is_burst = matches!(periods, Periods::Window(window, _) if window.is_burst());
-    let least = if is_burst { TUNING.outlier_slowdown } else { TUNING.diffuse_slowdown };
+    let least = match periods {
+        Periods::Window(window, _) if window.is_burst() => TUNING.outlier_slowdown,
+        Periods::Baseline if whole.has_shifted() => TUNING.min_slowdown,
+        Periods::Window(..) | Periods::Baseline => TUNING.diffuse_slowdown,
+    };
     let is_slower = whole.ln_p_value < TUNING.strict_alpha.ln()
         && whole.consistency() >= TUNING.diffuse_slowdown
         && whole.shift_ns >= TUNING.min_excess_ns

@@ -284,7 +284,8 @@ fn owner(claimants: &[Claimant], lost_ns: f64) -> Option<&Claimant> {
 fn claimants(cx: &Context<'_>, drafts: &[Draft<'_>]) -> Vec<Vec<Claimant>> {
     let mut all: Vec<Vec<Claimant>> = cx.data.current().iter().map(|_| Vec::new()).collect();
     for (index, Draft { finding, candidate, .. }) in drafts.iter().enumerate() {
-        if !finding.is_current() || finding.impact.share_of == ShareOf::AllTime {
+        let has_lost_time = finding.impact.share_of != ShareOf::AllTime && !candidate.is_absence();
+        if !finding.is_current() || !has_lost_time {
             continue;
         }
 

@@ -70,6 +70,7 @@ impl Draft<'_> {
             details.narrow(cx, &candidate, counted);
             if let Some(latency) = counted.outliers(cx, &candidate) {
                 candidate.to_mut().effects[0].latency = latency;
+                restate_table(cx, &candidate.effects[0], &mut finding);
             }
         }
         text::describe(cx, (&candidate, &details), counted, &mut finding);
@@ -80,6 +81,16 @@ impl Draft<'_> {
                 Component { service, part: ComponentPart::Request, ..Component::default() };
         }
         finding
+    }
+}
+
+/// Gives the first row of a finding's table the figures of its headline.
+fn restate_table(cx: &Context<'_>, effect: &Effect, finding: &mut Finding) {
+    if let FindingDetails::Service(ServiceDetails { table: Some(table), .. }) = &mut finding.details
+        && let Some(first) = table.rows.first_mut()
+        && first.1 != effect.latency
+    {
+        *first = (text::place(cx, effect.key), effect.latency);
     }
 }
 
@@ -145,7 +156,7 @@ fn share_of(cx: &Context<'_>, candidate: &Candidate, slow: &Slow) -> ShareOf {
                     && candidate.excess_ns > slow.excess_ns * TUNING.volume_ratio
         }
     };
-    match candidate.is_outcome() {
+    match candidate.is_outcome() || candidate.is_absence() {
         true => ShareOf::Requests,
         false if is_typical => ShareOf::AllTime,
         false => ShareOf::ExcessTime,
@@ -271,7 +282,7 @@ fn members(cx: &Context<'_>, candidate: &Candidate) -> Option<Vec<bool>> {
 /// Tabulates the main component, and the root operation with the most affected requests.
 fn table(cx: &Context<'_>, candidate: &Candidate, is_affected: &[bool]) -> Option<FindingTable> {
     let data = cx.data;
-    if candidate.is_outcome() || candidate.basis == Basis::DominantWait {
+    if candidate.is_outcome() || candidate.is_absence() || candidate.basis == Basis::DominantWait {
         return None;
     }
     let (root, of_root) = root_latency(cx, candidate, is_affected);

@@ -17,6 +17,7 @@ use super::details::Details;
 use super::patterns::{Callee, label_help, pattern_help, pattern_sentence};
 use crate::compare::candidate::{Basis, Candidate, Context, Suspects};
 use crate::compare::effect::Effect;
+use crate::compare::missing_calls::MissingCall;
 use crate::compare::periods::Periods;
 use crate::extract::busy_time::SelfTime;
 use crate::extract::row::{Detail, Label};
@@ -93,6 +94,8 @@ pub(super) fn describe(
         .filter(|pattern| !candidate.is_outcome() && *pattern != Pattern::OnTheWay);
     let other = if details.holder.is_some() {
         Some("look for a lock or a thread that both use, and release it before the slow step")
+    } else if candidate.is_absence() {
+        Some(advice::FEWER_CALLS)
     } else if details.blocking == Some(SelfTime::Busy) {
         Some(
             "that span computes or blocks on an async worker: move it to spawn_blocking or a thread",
@@ -149,6 +152,22 @@ fn more_calls(subject: &str, [before, after]: [f64; 2], condition: &str) -> (Fin
     (FindingLabel::MoreCalls, format!("{subject} {change}{condition}"))
 }
 
+/// Compares the numbers of an operation's spans that lack a call.
+fn fewer_calls(cx: &Context<'_>, subject: &str, missing: &MissingCall) -> String {
+    let [[lacking, all], [lacking_before, all_before]] = missing.spans;
+    let given = missing.given.map(|operation| cx.data.label(operation));
+
+    let lack = match (missing.callee, &given) {
+        (Some(callee), _) => format!("does not call {}", cx.data.label(callee)),
+        (None, Some(_)) => "makes no other call".to_owned(),
+        (None, None) => "makes no call".to_owned(),
+    };
+    let among = given.map(|label| format!(" that call {label}")).unwrap_or_default();
+    format!(
+        "{subject} {lack} in {lacking} of {all} spans{among}; {lacking_before} of {all_before} in the baseline"
+    )
+}
+
 struct Text<'a> {
     cx: &'a Context<'a>,
     candidate: &'a Candidate,
@@ -177,6 +196,9 @@ impl Text<'_> {
             (_, Some(label), _) if matches!(finding.kind, ReasonKind::Pattern(_)) => {
                 let sentence = self.pattern(finding, &subject, label);
                 (FindingLabel::Pattern(label.pattern), sentence + &condition)
+            }
+            (Basis::FewerCalls(missing), ..) => {
+                (FindingLabel::FewerCalls, fewer_calls(cx, &subject, missing))
             }
             (Basis::MoreCalls(counts), ..) => more_calls(&subject, *counts, &condition),
             (.., Some(effect)) if finding.kind == ReasonKind::Changed => {
