@@ -9,6 +9,7 @@ mod joined;
 mod matrix;
 mod no_pool;
 mod one_report;
+mod order;
 #[cfg(unix)]
 mod outputs;
 mod planted_secrets;

@@ -8,6 +8,7 @@
 //!   call.
 //! - A cycle of parents is broken at its first span.
 
+use std::cmp::Ordering;
 use std::collections::HashSet;
 use std::hash::BuildHasher as _;
 use std::sync::OnceLock;
@@ -16,6 +17,7 @@ use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 
 use crate::coverage::covered_ns;
+use crate::order::compare;
 use crate::shared_ids::{Call, calls};
 use crate::view::{Key, LinkView, SpanSet, SpanView};
 use crate::{SpanId, SpanKind, TraceId, TraceSet};
@@ -209,14 +211,13 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
             }
         }
         let (traces, count) = (self.traces, self.places.len());
-        let order = |index: &usize| (traces.view(*index).map(SpanView::start_ns), *index);
         let lists = AdjacencyLists::new(count, &edges, |(parent, _)| *parent);
         let items = lists.items.into_iter().map(|(_, child)| child).collect();
         self.children = AdjacencyLists { starts: lists.starts, items };
         for parent in 0..count {
             let range = self.children.starts[parent]..self.children.starts[parent + 1];
             if range.len() > 1 {
-                self.children.items[range].sort_by_key(order);
+                self.children.items[range].sort_by(|a, b| compare(traces, *a, *b));
             }
         }
     }
@@ -229,9 +230,13 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
                 handoffs.push(HandOver { from, to, kind });
             }
         }
-        let spans = self.places.len();
-        self.followers = AdjacencyLists::new(spans, &handoffs, |link| link.from);
+
+        let (traces, spans) = (self.traces, self.places.len());
         self.follows = AdjacencyLists::new(spans, &handoffs, |link| link.to);
+        self.followers = AdjacencyLists::new(spans, &handoffs, |link| link.from);
+        for links in self.followers.items.chunk_by_mut(|a, b| a.from == b.from) {
+            links.sort_by(|a, b| compare(traces, a.to, b.to));
+        }
     }
 
     /// Gives spans other parents than those that they name. The caller must not create a cycle. Of two
@@ -300,6 +305,11 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         let children = self.awaited_children(span).filter_map(|child| self.traces.view(child));
 
         view.duration_ns() - covered_ns(view.time_ns(), children.map(SpanView::time_ns))
+    }
+
+    /// Compares two spans by start time, with the tie-breaks that order children and roots.
+    pub fn compare(&self, one: usize, other: usize) -> Ordering {
+        compare(self.traces, one, other)
     }
 
     /// Returns the underlying span set.
@@ -371,6 +381,9 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
             let mut tops: Vec<_> =
                 tops.map(|(index, (_, span))| (span.start_ns(), index)).collect();
             tops.sort_unstable();
+            for same_start in tops.chunk_by_mut(|a, b| a.0 == b.0) {
+                same_start.sort_by(|a, b| self.compare(a.1, b.1));
+            }
             tops.into_iter().map(|(_, index)| index).collect()
         })
     }
@@ -396,7 +409,7 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
                 .any(|handoff| trace_id(handoff.from) == trace_id(span) && handoff.from != span)
     }
 
-    /// Returns the handoffs from `span` to the spans that link to it.
+    /// Returns the handoffs from `span` to the spans that link to it, by their start time.
     pub fn followers(&self, span: usize) -> &[HandOver<'a>] {
         self.followers.get(span)
     }

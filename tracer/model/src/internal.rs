@@ -36,6 +36,9 @@ pub mod operation {
 pub mod operation_names {
     pub use crate::operation_names::*;
 }
+pub mod order {
+    pub use crate::order::*;
+}
 pub mod pod_names {
     pub use crate::pod_names::*;
 }

@@ -41,6 +41,7 @@ mod node_event;
 mod open_spans;
 mod operation;
 mod operation_names;
+mod order;
 mod pod_names;
 mod profile;
 pub mod read_stages;

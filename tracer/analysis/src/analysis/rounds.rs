@@ -1,7 +1,7 @@
 //! Runs the rounds of a stream and accumulates their results. A round assembles the complete traces
 //! of a full window, corrects clock skew, and aggregates their reads and other requests.
 //!
-//! Traces are assembled and walked in parallel, and aggregated in input order. For requests other than
+//! Traces are assembled and walked in parallel, and aggregated in order of time. For requests other than
 //! Raft's, one thread aggregates a part while the others walk the next ones.
 
 use std::collections::BTreeSet;

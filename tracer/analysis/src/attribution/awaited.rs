@@ -16,7 +16,7 @@ use raftlens_model::internal::view::polls::WAKE_UP_NS;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 
 /// A span that another one may have waited for, with its times in nanoseconds since the Unix epoch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug)]
 struct Candidate {
     end_ns: u64,
     start_ns: u64,
@@ -55,7 +55,9 @@ impl Candidates {
             let time_ns = spans.view(span).map_or(0..0, time_for_order);
             ended.push(Candidate { end_ns: time_ns.end, start_ns: time_ns.start, span });
         }
-        ended.sort_unstable();
+
+        // Candidates with equal times keep their order, which does not depend on that of the input.
+        ended.sort_by_key(|candidate| (candidate.end_ns, candidate.start_ns));
 
         Candidates { start_ns, ended, running: Vec::new() }
     }

@@ -85,7 +85,7 @@ pub(super) fn follow<S: SpanSet>(assembly: &Assembly<'_, S>, breakdown: &mut Pat
     }
 
     // Messages that are queued at once share the time: each has the part that no earlier one has.
-    steps.sort_unstable_by_key(|step| (step.from_ns, step.to_ns, step.span));
+    steps.sort_by_key(|step| (step.from_ns, step.to_ns));
     let mut reached_ns = 0;
     for step in &mut steps {
         step.from_ns = step.from_ns.max(reached_ns);

@@ -120,7 +120,7 @@ impl<'a, V: SpanView<'a>> Stages<V> {
         // Several spans of one read may link to the batch.
         stages.joined_by.sort_unstable();
         stages.joined_by.dedup();
-        stages.steps.sort_by_key(|step| (step.span.start_ns(), step.at));
+        stages.steps.sort_by(|a, b| assembly.compare(a.at, b.at));
         stages.phases.sort_by_key(|(role, span)| (span.start_ns(), *role, span.span_id()));
         stages
     }

@@ -219,8 +219,8 @@ impl Clocks {
         self.ordered_pairs().into_iter().map(pair).collect()
     }
 
-    /// Returns the reference and the other node of each pair. Nodes are numbered as they appear, which depends
-    /// on the format of a file, so stores are ordered by their IDs instead.
+    /// Returns the reference and the other node of each pair. A store that appears late has a high
+    /// number, so stores are ordered by their IDs instead.
     fn ordered_pairs(&self) -> Vec<(usize, usize)> {
         let store = |node: usize| self.store_ids.get(&node).copied();
 
@@ -265,6 +265,19 @@ impl Clocks {
         id
     }
 
+    /// Returns the node index of each resource. Without stores, the clock of the first root span is the
+    /// reference. The others go by name, since the order of the resources is that of the input.
+    fn number_resources(&mut self, assembly: &Assembly<'_, impl SpanSet>) -> Vec<usize> {
+        let spans = assembly.traces();
+        let names = Vec::from_iter(spans.resources().iter().map(node_name));
+        let first = assembly.roots().next().and_then(|root| spans.view(root));
+        let first = first.and_then(|root| names.get(root.resource() as usize));
+        for name in first.into_iter().chain(BTreeSet::from_iter(&names)) {
+            self.id(name.clone());
+        }
+        names.into_iter().map(|name| self.id(name)).collect()
+    }
+
     /// Returns the node index of each span.
     fn nodes_of<S: SpanSet>(
         &mut self,
@@ -273,16 +286,19 @@ impl Clocks {
     ) -> Vec<usize> {
         let spans = assembly.traces();
         let Messages { stores, resources, processes, .. } = messages;
-        let mut own: Vec<Option<usize>> = Vec::with_capacity(spans.count());
-        for span in spans.views() {
-            let store = span.number(Key::Store).or_else(|| processes.only_store(span.resource()));
-            own.push(
-                store.map(|store| *stores.entry(store).or_insert_with(|| self.id_of_store(store))),
-            );
+        let store_of = |span: S::View<'_>| {
+            span.number(Key::Store).or_else(|| processes.only_store(span.resource()))
+        };
+        let span_stores = Vec::from_iter(spans.views().map(store_of));
+
+        // The first node is the reference clock, so stores are numbered in the order of their IDs.
+        let new_stores = span_stores.iter().flatten().filter(|store| !stores.contains_key(store));
+        for store in BTreeSet::from_iter(new_stores) {
+            stores.insert(*store, self.id_of_store(*store));
         }
-        let named = resources.get_or_insert_with(|| {
-            spans.resources().iter().map(|resource| self.id(node_name(resource))).collect()
-        });
+        let mut own = Vec::from_iter(span_stores.iter().map(|store| Some(stores[store.as_ref()?])));
+
+        let named = resources.get_or_insert_with(|| self.number_resources(assembly));
         let unknown = || named.first().copied().unwrap_or(NO_NODE);
         let resource = |at: usize| spans.view(at).map(SpanView::resource);
         let mut walked = Vec::new();

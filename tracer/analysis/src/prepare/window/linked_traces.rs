@@ -4,10 +4,14 @@
 //! Assembling a window of a few hundred thousand spans at once takes ten passes over them, with
 //! random access for parents and links, so cache misses would dominate. Linked traces are placed in
 //! the same part (by union-find), so the results are the same as for the whole window.
+//!
+//! Linked traces are ordered by their first spans, and their spans by start. Whatever breaks a tie by the index of
+//! a span therefore does not depend on the order of the input.
 
 use petgraph::unionfind::UnionFind;
-use raftlens_model::Resource;
+use raftlens_model::internal::order::compare;
 use raftlens_model::internal::view::{LinkView, SpanSet, SpanView};
+use raftlens_model::{Resource, TraceId};
 
 use crate::prepare::filter::Filter;
 use crate::prepare::window::compact_spans::{CompactSpanView, CompactSpans};
@@ -15,13 +19,22 @@ use crate::prepare::window::open_traces::OpenTraces;
 
 /// The target number of spans per part. Linked traces are never split, so a part may be larger.
 const PART_SPANS: usize = 1_024;
-/// The part index of a trace that this round does not need.
-const NO_PART: u32 = u32::MAX;
+/// The index of a set whose spans have not been seen yet.
+const NO_SET: u32 = u32::MAX;
+
+/// Traces that links connect.
+struct LinkedSet {
+    /// The start and the trace of its first span.
+    first: (u64, TraceId),
+    /// Its representative in the union-find structure.
+    id: u32,
+    spans: usize,
+}
 
 /// The spans of each part, as indices into the window's span records.
 #[derive(Debug)]
 pub(crate) struct Parts {
-    /// The spans of all parts, concatenated; in arrival order within each part.
+    /// The spans of all parts, concatenated.
     spans: Vec<u32>,
     /// The start offset of each part in `spans`, followed by the end of the last.
     starts: Vec<usize>,
@@ -38,23 +51,30 @@ impl Parts {
         for trace in open.due_traces() {
             is_due[sets.find_mut(trace) as usize] = true;
         }
-        // Order the sets by their first span, and count their spans.
+
+        let mut due_sets: Vec<LinkedSet> = Vec::new();
+        let mut places = vec![NO_SET; open.slots()];
         let set_of: Vec<u32> =
             open.records.traces().iter().map(|trace| sets.find_mut(*trace)).collect();
-        let mut sizes = vec![0; open.slots()];
-        let mut order = Vec::new();
-        for set in set_of.iter().copied().filter(|set| is_due[*set as usize]) {
-            if sizes[set as usize] == 0 {
-                order.push(set);
+        for (span, set) in
+            open.records.views().zip(&set_of).filter(|(_, set)| is_due[**set as usize])
+        {
+            let (place, first) = (&mut places[*set as usize], (span.start_ns(), span.trace_id()));
+            if *place == NO_SET {
+                *place = due_sets.len() as u32;
+                due_sets.push(LinkedSet { first, id: *set, spans: 0 });
             }
-            sizes[set as usize] += 1;
+            let known = &mut due_sets[*place as usize];
+            (known.first, known.spans) = (known.first.min(first), known.spans + 1);
         }
-        let mut part_of = vec![NO_PART; open.slots()];
+        due_sets.sort_unstable_by_key(|set| set.first);
+
+        // From here on, `places` has the offset of the next span of each set.
         let mut starts = vec![0];
         let (mut first, mut end) = (0, 0);
-        for set in order {
-            part_of[set as usize] = starts.len() as u32 - 1;
-            end += sizes[set as usize];
+        for set in &due_sets {
+            places[set.id as usize] = end as u32;
+            end += set.spans;
             if end - first >= PART_SPANS {
                 starts.push(end);
                 first = end;
@@ -63,13 +83,18 @@ impl Parts {
         if end > first {
             starts.push(end);
         }
-        let mut next = starts.clone();
+
         let mut spans = vec![0; end];
-        for (at, set) in (0..).zip(set_of) {
-            if let Some(next) = next.get_mut(part_of[set as usize] as usize) {
-                spans[*next] = at;
-                *next += 1;
-            }
+        for (at, set) in (0..).zip(set_of).filter(|(_, set)| is_due[*set as usize]) {
+            let place = &mut places[set as usize];
+            spans[*place as usize] = at;
+            *place += 1;
+        }
+
+        let mut rest = &mut spans[..];
+        for set in &due_sets {
+            let Some(own) = rest.split_off_mut(..set.spans) else { break };
+            own.sort_by(|a, b| compare(&open.records, *a as usize, *b as usize));
         }
         Parts { spans, starts }
     }

@@ -85,7 +85,7 @@ impl<'a> Nodes<'a> {
 
     /// Returns a node for each operation among `spans`.
     fn group(&self, mut spans: Vec<usize>) -> Vec<SpanTreeNode<'a>> {
-        spans.sort_by_key(|at| (self.span(*at).start_ns, *at));
+        spans.sort_by(|a, b| self.assembly.compare(*a, *b));
         let mut nodes: Vec<SpanTreeNode<'a>> = Vec::new();
         let mut known: HashMap<(&str, String), usize, RandomState> = HashMap::default();
 
@@ -174,7 +174,7 @@ impl<'a> Nodes<'a> {
             node.critical_ns += child.critical_ns;
         }
 
-        children.sort_by_key(|child| (self.span(child.spans[0]).start_ns, child.spans[0]));
+        children.sort_by(|a, b| self.assembly.compare(a.spans[0], b.spans[0]));
         let first = self.all.len();
         self.all.append(&mut children);
         self.all[at].children = (first..self.all.len()).collect();
