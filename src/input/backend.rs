@@ -102,7 +102,14 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
             note!("Jaeger: trace {id} not found");
         }
     }
-    report_limit("Jaeger", fetched.is_limit_reached, query.limit().into());
+    if fetched.is_limit_reached && fetched.limit < query.limit() {
+        let most = fetched.limit;
+        note!(
+            "Jaeger: a search returns at most {most} traces; there may be more: search a shorter period"
+        );
+    } else {
+        report_limit("Jaeger", fetched.is_limit_reached, query.limit().into());
+    }
     Ok(fetched.report)
 }
 

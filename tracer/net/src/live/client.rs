@@ -14,6 +14,7 @@ use raftlens_model::{Span, Status, TraceId, TraceSet, Value as Attribute};
 use serde_json::Value;
 
 use super::http::Http;
+use super::query::ALL_SERVICES;
 use super::{Api, JaegerQuery, LiveError, time};
 
 /// Prefix of the certificate variables.
@@ -32,6 +33,8 @@ pub struct Fetched {
     pub api: Api,
     /// Whether the trace limit was reached, so that more traces may exist.
     pub is_limit_reached: bool,
+    /// That limit. It is lower than the query's if Jaeger allows no more.
+    pub limit: u32,
 }
 
 /// The traces of one or more responses.
@@ -39,8 +42,6 @@ pub(super) struct Found {
     pub(super) fetched: Fetched,
     /// The services under which Jaeger has display spans. Those of their recorded spans may differ.
     pub(super) displayed: BTreeSet<String>,
-    /// Whether Jaeger has refused the limit of the query, and taken a lower one.
-    pub(super) has_lower_limit: bool,
 }
 
 impl Found {
@@ -55,6 +56,18 @@ impl Found {
         self.fetched.is_limit_reached |= is_limit_reached;
         self.displayed.extend(more.displayed);
     }
+}
+
+/// Returns the limit to try next, if an error message refuses `limit`.
+///
+/// Jaeger 2.21 and later state their maximum, as in `search depth must be in [0, 10000]`. The memory storage
+/// does not tell its `max_traces`, so that is found by halving.
+fn lower_limit(message: &str, limit: u32) -> Option<u32> {
+    if !message.contains("search depth") && !message.contains("max traces") {
+        return None;
+    }
+    let stated = message.strip_suffix(']').and_then(|start| start.rsplit(' ').next()?.parse().ok());
+    Some(stated.filter(|most| *most < limit).unwrap_or(limit / 2)).filter(|lower| *lower > 0)
 }
 
 pub fn trace_ids(traces: &TraceSet) -> HashSet<TraceId> {
@@ -85,18 +98,31 @@ impl JaegerQuery {
 
     /// Fetches the traces, with one request per ID or service. Returns `None` if there are none.
     ///
-    /// Jaeger's memory storage refuses a limit above its `max_traces`, which it does not tell. So the limit
-    /// is halved until Jaeger takes it.
+    /// A limit that Jaeger refuses is lowered until it takes it.
     pub(super) fn find(&self) -> Result<Option<Found>, LiveError> {
-        match self.find_exactly() {
-            Err(LiveError::Status { body, .. })
-                if body.contains("max traces") && self.limit() > 1 =>
-            {
-                let found = JaegerQuery { limit: Some(self.limit() / 2), ..self.clone() }.find()?;
-                Ok(found.map(|found| Found { has_lower_limit: true, ..found }))
-            }
-            result => result,
+        let mut query = self.clone();
+        query.resolve_services()?;
+
+        loop {
+            let result = query.find_exactly();
+            let Err(LiveError::Status { body, .. }) = &result else { return result };
+            let Some(limit) = lower_limit(body, query.limit()) else { return result };
+            query.limit = Some(limit);
         }
+    }
+
+    /// Replaces the UI's name for all services by those that Jaeger has.
+    pub(super) fn resolve_services(&mut self) -> Result<(), LiveError> {
+        if !self.trace_ids.is_empty() || !self.services.iter().any(|name| name == ALL_SERVICES) {
+            return Ok(());
+        }
+
+        let services = self.session()?.services()?;
+        if services.is_empty() {
+            return Err(LiveError::NoTraces { query: self.to_string() });
+        }
+        self.services = services;
+        Ok(())
     }
 
     fn find_exactly(&self) -> Result<Option<Found>, LiveError> {
@@ -130,7 +156,8 @@ impl JaegerQuery {
         }
 
         let services = self.session()?.services()?;
-        match self.services.iter().find(|service| !services.contains(service)) {
+        let is_known = |name: &&String| *name == ALL_SERVICES || services.contains(name);
+        match self.services.iter().find(|name| !is_known(name)) {
             Some(service) => Err(LiveError::UnknownService { service: service.clone(), services }),
             None => Ok(()),
         }
@@ -332,11 +359,8 @@ impl Session<'_> {
         if report.traces.spans.is_empty() {
             return Reply::Nothing;
         }
-        Reply::Traces(Found {
-            fetched: Fetched { report, api, is_limit_reached },
-            displayed,
-            has_lower_limit: false,
-        })
+        let fetched = Fetched { report, api, is_limit_reached, limit: query.limit() };
+        Reply::Traces(Found { fetched, displayed })
     }
 
     /// The error for a truncated response.

@@ -27,6 +27,9 @@ pub(super) const PARAMETERS: [&str; 12] = [
     "timeout",
 ];
 
+/// The service with which the UI of Jaeger 2.21 and later searches all of them. Its API does not know that name.
+pub(super) const ALL_SERVICES: &str = "__all_services__";
+
 /// Enough traces for a baseline. The Jaeger UI requests 20, which only suits browsing.
 const DEFAULT_LIMIT: u32 = 1_000;
 const DEFAULT_LOOKBACK: Duration = Duration::from_secs(3_600);

@@ -79,6 +79,9 @@ impl Backend for JaegerQuery {
             *queries += 1;
             self.check_services()?;
         }
+
+        // The number of pages depends on that of the services.
+        self.resolve_services()?;
         Ok(is_paged)
     }
 
@@ -101,7 +104,7 @@ impl Backend for JaegerQuery {
 }
 
 fn jaeger_page(query: &JaegerQuery) -> Result<Page, LiveError> {
-    let Some(Found { fetched, displayed, has_lower_limit }) = query.find()? else {
+    let Some(Found { fetched, displayed }) = query.find()? else {
         return Ok(Page::default());
     };
     let found = trace_ids(&fetched.report.traces);
@@ -109,7 +112,7 @@ fn jaeger_page(query: &JaegerQuery) -> Result<Page, LiveError> {
 
     Ok(Page {
         displayed,
-        has_lower_limit,
+        has_lower_limit: fetched.limit < query.limit(),
         cut_at_ns: last_index_row_ns(query, &fetched.report.traces),
         only_api: Some(fetched.api).filter(|api| Some(api) != query.apis().first()),
         missing: absent.map(|id| format!("trace {id} not found")).collect(),

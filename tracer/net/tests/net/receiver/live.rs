@@ -89,3 +89,42 @@ fn a_jaeger_with_only_api_v3_is_searched_by_tag() {
     assert_eq!((fetched.api, fetched.report.traces.spans.len()), (Api::V3, 1));
     assert!(server.requests()[1].target.contains("query.attributes=%7B%22slow%22%3A%22true%22%7D"));
 }
+
+/// Starts a server that answers as Jaeger 2.21 does, with one trace of the service `shop`.
+fn serve_current_jaeger() -> Server {
+    const TOO_DEEP: &str =
+        r#"{"errors":[{"code":400,"msg":"invalid query: search depth must be in [0, 10000]"}]}"#;
+
+    Server::start(|_, target| {
+        let (path, query) = target.split_once('?').unwrap_or((target, ""));
+        let value = |name: &str| query.split('&').find_map(|pair| pair.strip_prefix(name));
+        let limit = value("limit=").map_or(0, |limit| limit.parse().unwrap());
+        match path {
+            "/api/services" => response(200, r#"{"data":["shop","idle"]}"#),
+            "/api/traces" if limit > 10_000 => response(400, TOO_DEEP),
+            "/api/traces" if value("service=") == Some("shop") => response(200, TRACE),
+            "/api/traces" => response(200, r#"{"data":[]}"#),
+            _ => response(404, "404 page not found"),
+        }
+    })
+}
+
+#[test]
+fn a_search_page_of_all_services_searches_each() {
+    let server = serve_current_jaeger();
+    let fetched = fetch(&server.url, "/search?service=__all_services__&limit=20").unwrap();
+    assert_eq!(fetched.report.traces.spans.len(), 1);
+
+    let searches = server.requests().into_iter().filter(|it| it.target.starts_with("/api/traces?"));
+    assert_eq!(searches.count(), 2);
+}
+
+#[test]
+fn a_limit_above_the_maximum_of_jaeger_becomes_that_maximum() {
+    let server = serve_current_jaeger();
+    for (asked, taken) in [(10_000, 10_000), (10_001, 10_000), (200_000, 10_000)] {
+        let fetched =
+            fetch(&format!("jaeger:{}", server.url), &format!("?service=shop&limit={asked}"));
+        assert_eq!(fetched.unwrap().limit, taken);
+    }
+}
