@@ -7,9 +7,6 @@ use tonic_types::StatusExt as _;
 use super::outcome::{ExportOutcome, Failure, SIZE_PHRASES, acknowledgement, first_line, mentions};
 use super::request::{Destination, FRAME_BYTES};
 
-/// Phrases that mark `RESOURCE_EXHAUSTED` as temporary. Tempo 2.x sends no `RetryInfo` by default.
-const RATE_PHRASES: [&str; 4] = ["rate_limit", "rate limit", "rate-limit", "too many requests"];
-
 /// Classifies a response by the status in its trailers or headers; `None` if it has none.
 pub(super) fn classify(
     destination: &Destination,
@@ -30,9 +27,8 @@ fn from_status(status: &Status, text: &str, body: &[u8]) -> ExportOutcome {
     let delay = status.get_details_retry_info().map(|info| info.retry_delay);
     let kind = match status.code() {
         Code::Ok => return acknowledgement(body, true),
-        Code::ResourceExhausted if delay.is_some() || mentions(text, &RATE_PHRASES) => {
-            Failure::Transient(delay.flatten())
-        }
+        // OTLP allows a retry only if the server says that it can recover.
+        Code::ResourceExhausted if delay.is_some() => Failure::Transient(delay.flatten()),
         Code::ResourceExhausted | Code::OutOfRange if mentions(text, &SIZE_PHRASES) => {
             Failure::TooLarge
         }
@@ -63,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn resource_exhausted_is_split_only_for_a_size_limit() {
+    fn resource_exhausted_is_retried_only_with_retry_info_and_split_only_for_a_size_limit() {
         let delay = Some(Duration::from_secs(3));
         let details = ErrorDetails::with_retry_info(delay);
         let status = Status::with_error_details(Code::ResourceExhausted, "full", details);
@@ -71,7 +67,7 @@ mod tests {
 
         for (message, expected) in [
             ("grpc: received message larger than max (9 vs. 4)", Failure::TooLarge),
-            ("RATE_LIMITED: ingestion rate limit exceeded", Failure::Transient(None)),
+            ("RATE_LIMITED: ingestion rate limit exceeded", Failure::Rejected),
             ("out of storage", Failure::Rejected),
         ] {
             assert_eq!(failure(&Status::resource_exhausted(message)), Some(expected));

@@ -66,6 +66,12 @@ impl Destinations {
         }
     }
 
+    /// Returns the destination of traces, if another `signal` goes to the same host and port.
+    pub(super) fn traces_beside(&self, signal: Signal, own: &Destination) -> Option<&Destination> {
+        let (_, traces) = self.0.first().filter(|_| signal != Signal::Traces)?;
+        (traces.endpoint.uri.authority() == own.endpoint.uri.authority()).then_some(traces)
+    }
+
     fn trace_uri(&self) -> Option<&Uri> {
         self.0.first().map(|(_, destination)| &destination.endpoint.uri)
     }

@@ -123,7 +123,7 @@ impl Forwarder {
         let (stop, stopped) = watch::channel(false);
         let mut lanes = Vec::new();
         let mut senders = Vec::new();
-        for (signal, destination) in destinations.0 {
+        for (signal, destination) in destinations.0.iter().cloned() {
             let directory = forwarding.queue.join(signal.name());
             let queue = Queue::open(&directory, forwarding.most_queue_bytes)
                 .map_err(fault(directory.clone()))?;
@@ -149,8 +149,10 @@ impl Forwarder {
                 }
                 false => SenderSource::Passthrough(queue.reader()),
             };
+            let traces = destinations.traces_beside(signal, &destination);
+            let trace_client = traces.cloned().map(Client::new).transpose()?;
             let client = Client::new(destination)?;
-            let sender = Sender::new(signal, queue, client, Arc::clone(&counts), backoff);
+            let sender = Sender::new(queue, client, trace_client, Arc::clone(&counts), backoff);
             senders.push(supervise(sender.run(source), counts));
         }
         let queues = lanes.iter().map(|lane| (lane.signal, Arc::clone(&lane.queue)));

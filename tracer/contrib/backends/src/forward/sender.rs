@@ -5,10 +5,10 @@ use std::io;
 use std::sync::Arc;
 use std::time::Instant;
 
+use hyper::body::Bytes;
 use raftlens_net::internal::otlp::{
-    Backoff, Batch, ExportOutcome, Failure, MAX_BATCH_BYTES, NextStep, Outbox, Part,
+    Backoff, Batch, Encoding, ExportOutcome, Failure, MAX_BATCH_BYTES, NextStep, Outbox, Part,
 };
-use raftlens_net::internal::receiver::Signal;
 use tokio::time::sleep;
 
 use super::causes::Explained;
@@ -69,11 +69,23 @@ impl SenderSource {
     }
 }
 
+/// Whether a backend has an endpoint for a signal.
+#[derive(Clone, Copy)]
+enum Support {
+    Assumed,
+    /// It has just refused the signal, and then accepted traces.
+    Doubtful,
+    /// It has then refused the signal again, which would only fill the queue.
+    TracesOnly,
+}
+
 /// Sends the requests of one signal.
 pub(super) struct Sender {
-    signal: Signal,
     queue: Arc<Queue>,
     client: Client,
+    /// For logs and metrics that go to the backend of the traces, a client of that endpoint.
+    trace_client: Option<Client>,
+    support: Support,
     counts: Arc<SignalCounters>,
     backoff: Backoff,
     /// Requests read from the queue and not yet committed, in order.
@@ -82,15 +94,15 @@ pub(super) struct Sender {
 
 impl Sender {
     pub(super) fn new(
-        signal: Signal,
         queue: Arc<Queue>,
         client: Client,
+        trace_client: Option<Client>,
         counts: Arc<SignalCounters>,
         backoff: Backoff,
     ) -> Sender {
         // A request keeps its bytes unless the backend refuses its size.
         let outbox = Outbox::new(backoff, client.timeout(), usize::MAX);
-        Sender { signal, queue, client, counts, backoff, outbox }
+        Sender { queue, client, trace_client, support: Support::Assumed, counts, backoff, outbox }
     }
 
     /// Runs the send loop until cancelled.
@@ -123,14 +135,27 @@ impl Sender {
             ExportOutcome::Failed { kind, message } => (kind, message),
             ExportOutcome::Accepted { rejected, message } => {
                 self.counts.accept(batch.requests, batch.spans, rejected, message);
+                self.support = Support::Assumed;
                 self.outbox.grow(start.elapsed());
                 return self.commit(&batch);
             }
         };
 
-        // A trace-only backend never accepts other signals.
-        let is_unsupported = self.signal != Signal::Traces && kind == Failure::WrongEndpoint;
-        let step = if is_unsupported { NextStep::GiveUp } else { self.outbox.fail(&batch, kind) };
+        let step = match (kind, self.support) {
+            (Failure::WrongEndpoint, Support::TracesOnly | Support::Doubtful) => {
+                self.support = Support::TracesOnly;
+                NextStep::GiveUp
+            }
+            // The backend may have come back just before the probe, so the request gets one more attempt.
+            (Failure::WrongEndpoint, Support::Assumed) if self.accepts_traces().await => {
+                self.support = Support::Doubtful;
+                return;
+            }
+            _ => {
+                self.support = Support::Assumed;
+                self.outbox.fail(&batch, kind)
+            }
+        };
         match step {
             NextStep::SendLess => {}
             NextStep::Retry(delay) => {
@@ -142,6 +167,13 @@ impl Sender {
                 self.commit(&batch);
             }
         }
+    }
+
+    /// Whether the same backend accepts an empty export of traces. A proxy without a backend does not.
+    async fn accepts_traces(&self) -> bool {
+        let Some(client) = &self.trace_client else { return false };
+        let outcome = client.send(&Bytes::new(), Encoding::Protobuf).await;
+        matches!(outcome, ExportOutcome::Accepted { .. })
     }
 
     /// Removes a batch, and advances the queue's checkpoint past it.

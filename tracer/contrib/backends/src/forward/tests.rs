@@ -42,6 +42,7 @@ enum Reply {
     /// Rejects the first span in a partial success.
     Partial,
     Unauthorized,
+    NotFound,
     WebPage,
 }
 
@@ -76,7 +77,8 @@ async fn respond(
         }
         Reply::Hang => std::future::pending().await,
         Reply::Reset => return Err(io::ErrorKind::ConnectionReset.into()),
-        Reply::Throttle => (&[], 429, (8, "RATE_LIMITED"), b""),
+        Reply::Throttle => (&[], 429, (14, "slow down"), b""),
+        Reply::NotFound => (&[], 404, (12, "unknown service"), b""),
         Reply::TooLarge => (&[], 413, (8, "message larger than max"), b""),
         Reply::TooLargeAs400 => (&[], 400, (8, "larger than max"), b"http: request body too large"),
         Reply::Reject => (&[], 400, (3, "invalid"), b""),
@@ -278,6 +280,40 @@ async fn logs_stay_queued_until_their_credentials_are_accepted() {
         assert!(submit(&mut inlet, Signal::Logs, 0..50));
         let counts = wait_for(&forwarder, Signal::Logs, |counts| counts.waiting_bytes == 0).await;
         assert_eq!((log.lock().unwrap().stored.len(), counts.retries), (50, 3), "{scheme}");
+    }
+}
+
+#[tokio::test]
+async fn logs_stay_queued_while_a_proxy_refuses_every_signal() {
+    // The outage ends before an export of logs, or else before the probe that follows one.
+    for (scheme, refusals) in [("grpc", 6), ("grpc", 7), ("http", 6), ("http", 7)] {
+        let mut replies = std::iter::repeat_n(Reply::NotFound, refusals);
+        let (address, log) = backend(move |_| replies.next().unwrap_or(Reply::Accept)).await;
+        let directory = tempfile::tempdir().unwrap();
+        let endpoint = format!("{scheme}://{address}");
+        let (forwarder, mut inlet) = start(directory.path(), &endpoint, 60_000, 1 << 20);
+
+        assert!(submit(&mut inlet, Signal::Logs, 0..50));
+        let counts = wait_for(&forwarder, Signal::Logs, |counts| counts.waiting_bytes == 0).await;
+        assert_eq!((log.lock().unwrap().stored.len(), counts.refused_requests), (50, 0));
+    }
+}
+
+#[tokio::test]
+async fn a_backend_of_traces_alone_does_not_fill_the_queue_with_logs() {
+    for scheme in ["grpc", "http"] {
+        // Only the probe is empty.
+        let (address, log) =
+            backend(|ids| if ids.is_empty() { Reply::Accept } else { Reply::NotFound }).await;
+        let directory = tempfile::tempdir().unwrap();
+        let endpoint = format!("{scheme}://{address}");
+        let (forwarder, mut inlet) = start(directory.path(), &endpoint, 60_000, 1 << 20);
+
+        for refused in 1..=2 {
+            assert!(submit(&mut inlet, Signal::Logs, 0..5));
+            wait_for(&forwarder, Signal::Logs, |counts| counts.refused_requests == refused).await;
+        }
+        assert_eq!(log.lock().unwrap().calls, [5, 0, 5, 5], "{scheme}");
     }
 }
 
