@@ -319,9 +319,43 @@ fn a_first_draft_of_the_release_4e8a554b_is_outdated_by_any_edit() {
     project.write("docs/draft.svg", include_str!("stored_chart/gate-draft.svg"));
     project.run(0, "check docs");
 
-    for edit in ["hide = ['greet']", "highlight = ['greet']", "notes = { sell = 'Cash only.' }"] {
+    for edit in [
+        "hide = ['greet']",
+        "highlight = ['greet']",
+        "notes = { sell = 'Cash only.' }",
+        "max-nodes = 4",
+        "depth = 0",
+    ] {
         project.write("docs/draft.toml", &format!("{recipe}{edit}\n"));
         assert!(project.run(1, "check docs").contains("outdated"), "{edit}");
+    }
+
+    // These limits give the same picture.
+    for edit in ["max-nodes = 6", "max-nodes = 40", "depth = 1"] {
+        project.write("docs/draft.toml", &format!("{recipe}{edit}\n"));
+        project.run(0, "check docs");
+    }
+}
+
+#[test]
+fn a_draft_of_version_4_is_outdated_by_a_higher_limit() {
+    let source = "pub fn sow() { dig(); water(); }\nfn dig() { lift(); turn(); }\n\
+                  fn water() { fill(); pour(); }\nfn lift() {}\nfn turn() {}\nfn fill() {}\nfn pour() {}\n";
+    for (before, after) in [("depth = 1", "depth = 2"), ("max-nodes = 3", "max-nodes = 7")] {
+        let project = Project::new();
+        let recipe = |limit| format!("source = '../src'\nroot = 'sow'\n{limit}\n");
+        project.write("src/lib.rs", source);
+        project.write("docs/sow.toml", &recipe(before));
+        project.run(0, "draw docs/sow.toml");
+
+        // The digest of an earlier version matches no chart of today.
+        let picture = project.read("docs/sow.svg").replace("version&quot;:5", "version&quot;:4");
+        project
+            .write("docs/sow.svg", &picture.replace("digest&quot;:&quot;", "digest&quot;:&quot;0"));
+        project.run(0, "check docs");
+
+        project.write("docs/sow.toml", &recipe(after));
+        assert!(project.run(1, "check docs").contains("outdated"), "{after}");
     }
 }
 

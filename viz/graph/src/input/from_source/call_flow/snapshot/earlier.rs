@@ -2,7 +2,7 @@
 //!
 //! Its digest cannot be computed again, since today's chart of the same recipe has other frames, words or drafts.
 //! `changes.rs` tells whether its calls are still those of the source. It must also have the steps and the texts
-//! that its recipe gives, and none that the recipe hides.
+//! that its recipe gives, none that the recipe hides, and the size that the recipe allows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,6 +18,9 @@ use crate::output::legible::chart_size;
 
 /// A text that was cut has kept at least this many bytes: the narrowest line of any version.
 const MIN_CUT_LENGTH: usize = 20;
+
+/// A draft may end 1/N of its nodes below its limit, because all calls of its next function did not fit.
+const UNUSED_NODES_DIVISOR: usize = 8;
 
 /// What the SVG of such a picture shows.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -91,8 +94,60 @@ pub(super) fn looks_like(
         && chart_size(chart).is_ok_and(|size| size.width <= f64::from(options.width));
     has_same_steps
         && !is_too_wide
+        && !(options.is_draft() && has_other_limits(old, current, chart, options))
         && !has_hidden_step(old, chart, options)
         && has_edits(old, chart, options)
+}
+
+/// Whether an `old` draft was made with another `depth` or `max-nodes`. It records neither, but a draft of any
+/// version grows until it meets one of them.
+fn has_other_limits(
+    old: &Snapshot,
+    current: &Snapshot,
+    chart: &FlowGraph,
+    options: &CallFlowOptions,
+) -> bool {
+    let (old_nodes, nodes) = (old.picture.nodes.values().sum::<usize>(), chart.node_count());
+    let (old_depth, depth) = (call_depth(old), call_depth(current));
+
+    let has_too_many = old_nodes > options.max_nodes.max(nodes);
+    let is_too_deep = options.max_depth.is_some_and(|limit| old_depth > limit.max(depth));
+    if has_too_many || is_too_deep {
+        return true;
+    }
+
+    // Without a limit, a draft ends with its page, which has room for other nodes today. The first format
+    // merged calls.
+    if options.is_first_draft() || old.version < 2 {
+        return false;
+    }
+    let has_too_few = nodes > old_nodes + (old_nodes / UNUSED_NODES_DIVISOR).max(1);
+    let is_too_shallow = options.max_depth.is_some() && depth > old_depth && nodes > old_nodes;
+    has_too_few || is_too_shallow
+}
+
+/// Returns the most calls that any drawn step is away from a root, by breadth-first search.
+fn call_depth(snapshot: &Snapshot) -> usize {
+    let calls = step_names(snapshot).into_iter();
+    let calls = Vec::from_iter(calls.filter_map(|(caller, step)| Some((caller, step?))));
+
+    let is_called =
+        |name: &str| calls.iter().any(|(caller, step)| *step == name && *caller != name);
+    let mut reached = BTreeSet::from_iter(calls.iter().map(|(caller, _)| *caller));
+    reached.retain(|name| !is_called(name));
+
+    let mut depth = 0;
+    loop {
+        let next = calls
+            .iter()
+            .filter(|(caller, step)| reached.contains(caller) && !reached.contains(step));
+        let next = Vec::from_iter(next.map(|(_, step)| *step));
+        if next.is_empty() {
+            return depth;
+        }
+        reached.extend(next);
+        depth += 1;
+    }
 }
 
 /// Whether a recipe asks for something that no picture of version 1 or 2 has.
