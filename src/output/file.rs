@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Context as _, Result, bail};
+use flate2::CrcWriter;
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::internal::format::write_atomically;
 use raftlens_tracer::model::TraceSet;
@@ -25,6 +26,13 @@ static INPUTS: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
 /// Whether this process has read Rust source.
 static HAS_READ_SOURCE: AtomicBool = AtomicBool::new(false);
+
+/// The file that lists the outputs of this process, if any.
+static OUTPUT_LIST: Mutex<Option<PathBuf>> = Mutex::new(None);
+
+fn output_list() -> MutexGuard<'static, Option<PathBuf>> {
+    OUTPUT_LIST.lock().unwrap_or_else(PoisonError::into_inner)
+}
 
 fn inputs() -> MutexGuard<'static, BTreeSet<PathBuf>> {
     INPUTS.lock().unwrap_or_else(PoisonError::into_inner)
@@ -50,7 +58,7 @@ pub(crate) fn write(path: &Path, content: impl AsRef<[u8]>) -> Result<()> {
 /// Like [`write()`], for the author's own text with additions. It may replace that text.
 pub(crate) fn edit(path: &Path, content: impl AsRef<[u8]>) -> Result<()> {
     let content = with_line_ends_of(path, content.as_ref());
-    write_atomically(path, |file| file.write_all(&content)).with_context(|| cannot_write(path))
+    replace(path, |file| file.write_all(&content))
 }
 
 /// Writes a file of any size with `fill`.
@@ -59,7 +67,34 @@ pub(crate) fn stream(
     fill: impl FnOnce(&mut (dyn Write + Send)) -> io::Result<()>,
 ) -> Result<()> {
     refuse_input(path)?;
-    write_atomically(path, |file| fill(file)).with_context(|| cannot_write(path))
+    replace(path, fill)
+}
+
+/// Appends the [`list_entry`] of each file that is written from now on to `list`; `None` ends that.
+pub(crate) fn list_outputs_in(list: Option<PathBuf>) {
+    *output_list() = list;
+}
+
+/// Returns the line of a file with the checksum `crc32` in a list of outputs.
+pub(crate) fn list_entry(path: &Path, crc32: u32) -> String {
+    format!("{crc32:08x} {}", path.file_name().unwrap_or_default().display())
+}
+
+fn replace(
+    path: &Path,
+    fill: impl FnOnce(&mut (dyn Write + Send)) -> io::Result<()>,
+) -> Result<()> {
+    let list = output_list().clone();
+    let written = write_atomically(path, |file| {
+        let Some(list) = list else { return fill(file) };
+        let mut file = CrcWriter::new(file);
+        fill(&mut file)?;
+
+        // The entry precedes the file, so that neither a kill nor a full disk leaves a file without one.
+        let line = list_entry(path, file.crc().sum()) + "\n";
+        File::options().append(true).open(list)?.write_all(line.as_bytes())
+    });
+    written.with_context(|| cannot_write(path))
 }
 
 pub(crate) fn write_traces(path: &Path, traces: &TraceSet, format: Format) -> Result<()> {

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
+use flate2::Crc;
 
 use crate::output::file;
 
@@ -27,8 +28,24 @@ pub(super) fn check(directory: &Path, names: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// Records those of the files `names` that exist. They must have passed [`check`] before the demo wrote.
-pub(super) fn save(directory: &Path, names: &[String]) -> Result<()> {
+/// Calls `write`, and lists each file before it appears. The files `names` must have passed [`check`].
+pub(super) fn record<T>(
+    directory: &Path,
+    names: &[String],
+    write: impl FnOnce() -> Result<T>,
+) -> Result<T> {
+    save(directory, names)?;
+    file::list_outputs_in(Some(directory.join(MANIFEST)));
+    let written = write();
+    file::list_outputs_in(None);
+
+    let written = written?;
+    save(directory, names)?;
+    Ok(written)
+}
+
+/// Lists those of the files `names` that exist, and no others.
+fn save(directory: &Path, names: &[String]) -> Result<()> {
     let mut manifest = String::new();
     for path in existing(directory, names) {
         manifest += &entry(&path)?;
@@ -44,6 +61,7 @@ fn existing(directory: &Path, names: &[String]) -> impl Iterator<Item = PathBuf>
 /// Returns the line of a file in the list.
 fn entry(path: &Path) -> Result<String> {
     let content = fs::read(path).with_context(|| format!("cannot open {}", path.display()))?;
-    let name = path.file_name().unwrap_or_default();
-    Ok(format!("{:08x} {}", crc32fast::hash(&content), name.display()))
+    let mut crc = Crc::new();
+    crc.update(&content);
+    Ok(file::list_entry(path, crc.sum()))
 }

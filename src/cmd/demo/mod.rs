@@ -86,11 +86,9 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     let found = run.found();
     let Run { traces, faults, analysis, view } = run;
     let unplanned = faults::unplanned(&faults, &analysis);
-    let written = results::write(&traces, analysis, &view, &faults, &args.out, args.layout.into());
-    // Also after a failure, the files that were written are the demo's.
-    let saved = manifest::save(&args.out, &names);
-    let written = written?;
-    saved?;
+    let written = manifest::record(&args.out, &names, || {
+        results::write(&traces, analysis, &view, &faults, &args.out, args.layout.into())
+    })?;
     progress.finish();
 
     let table = report::Table::from_traces(&traces);

@@ -19,7 +19,7 @@ const MAX_LINKS: usize = 40;
 /// an open descriptor such as `/dev/stdout` is written to directly.
 ///
 /// # Errors
-/// Returns the errors of `fill` and of the file system.
+/// Returns the errors of `fill` and of the file system, and refuses to replace a read-only file.
 pub fn write_atomically(
     path: &Path,
     fill: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
@@ -34,6 +34,14 @@ pub fn write_atomically(
         let mut output = BufWriter::with_capacity(BUFFER_BYTES, file);
         fill(&mut output)?;
         return output.flush();
+    }
+
+    // A rename needs only the permission of the directory, and would get past that of the file.
+    if old.as_ref().is_some_and(|old| old.is_file() && old.permissions().readonly()) {
+        return Err(io::Error::new(
+            io::ErrorKind::PermissionDenied,
+            "the file is read-only; make it writable, or choose another",
+        ));
     }
 
     // A rename cannot cross file systems, so the temporary file is in the same directory.
@@ -135,6 +143,31 @@ mod tests {
             write(&path, "new").unwrap();
             assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, mode);
         }
+    }
+
+    #[test]
+    fn a_read_only_file_is_not_replaced() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("report");
+        write(&path, "old").unwrap();
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o444)).unwrap();
+
+        assert_eq!(write(&path, "new").unwrap_err().kind(), io::ErrorKind::PermissionDenied);
+        assert_eq!(fs::read_to_string(&path).unwrap(), "old");
+    }
+
+    /// A signal may end the process at any point, and no destructor runs then.
+    #[test]
+    #[cfg(all(target_os = "linux", feature = "full"))]
+    fn an_incomplete_file_has_no_name() {
+        let directory = tempfile::tempdir().unwrap();
+        write_atomically(&directory.path().join("report"), |output| {
+            output.write_all(&[b'x'; 2 * BUFFER_BYTES])?;
+            assert_eq!(fs::read_dir(directory.path())?.count(), 0);
+            Ok(())
+        })
+        .unwrap();
+        assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
     }
 
     #[test]
