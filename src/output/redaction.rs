@@ -17,7 +17,7 @@ pub(crate) struct RedactionArgs {
     /// Show passwords, tokens, cookies and API keys instead of REDACTED.
     #[arg(long, help_heading = help::OUTPUT)]
     no_redact: bool,
-    /// Replace the string and number literals of SQL statements by `?`.
+    /// Replace the literals and comments of SQL statements by `?`.
     #[arg(long, help_heading = help::OUTPUT)]
     mask_sql: bool,
 }

@@ -39,6 +39,9 @@ pub mod operation_names {
 pub mod order {
     pub use crate::order::*;
 }
+pub mod parts {
+    pub use crate::parts::*;
+}
 pub mod pod_names {
     pub use crate::pod_names::*;
 }

@@ -42,6 +42,7 @@ mod open_spans;
 mod operation;
 mod operation_names;
 mod order;
+mod parts;
 mod pod_names;
 mod profile;
 pub mod read_stages;

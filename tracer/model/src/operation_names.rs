@@ -2,7 +2,8 @@
 //! `GET /product/77` become `GET /product/*`.
 //!
 //! An id is a number in a path, a number of at least four digits elsewhere, a hexadecimal number, a
-//! UUID, or a long alphanumeric string. Only ids that vary are replaced: in `GET /3/movie/550` and
+//! UUID, a long alphanumeric string, or a redacted token.
+//! Only ids that vary are replaced: in `GET /3/movie/550` and
 //! `GET /3/movie/551` the `3` stays. Names without ids are never merged.
 
 use std::collections::HashSet;
@@ -15,6 +16,8 @@ use crate::ArcStr;
 
 /// The placeholder for an id.
 pub const ID: &str = "*";
+/// The start of a redacted token. Its fingerprint follows.
+pub(crate) const REDACTED_TOKEN: &str = "REDACTED-";
 /// Maximum number of distinct names counted per operation.
 pub const NAMES_MAX: usize = 10_000;
 /// Names longer than this many bytes are not searched for ids.
@@ -120,8 +123,10 @@ fn replaced(name: &str, ids: impl Iterator<Item = Range<usize>>) -> String {
 /// Returns the byte ranges of the ids in a name.
 fn ids(name: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
-    // Every id has a digit, and most names have none.
-    if name.len() > MAX_LENGTH || !name.bytes().any(|byte| byte.is_ascii_digit()) {
+    // Every other id has a digit, and most names have none.
+    let may_have_id =
+        name.bytes().any(|byte| byte.is_ascii_digit()) || name.contains(REDACTED_TOKEN);
+    if name.len() > MAX_LENGTH || !may_have_id {
         return found;
     }
     let is_part = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
@@ -146,6 +151,10 @@ fn ids(name: &str) -> Vec<Range<usize>> {
 
 /// The part of a word that is an id.
 fn id_range(word: &[u8], in_path: bool) -> Option<Range<usize>> {
+    if word.starts_with(REDACTED_TOKEN.as_bytes()) {
+        return Some(0..word.len());
+    }
+
     let digits = word.iter().filter(|byte| byte.is_ascii_digit()).count();
     let characters = word.iter().filter(|byte| byte.is_ascii_alphabetic()).count();
     if digits == 0 {

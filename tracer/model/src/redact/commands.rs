@@ -24,6 +24,7 @@ pub(super) struct Program {
 impl Program {
     /// Returns the program or subcommand of this name.
     pub(super) fn named(name: &str) -> Option<Program> {
+        let name = name.to_ascii_lowercase();
         let (options, argument): (&[&str], _) = match name.trim_end_matches(".exe") {
             "curl" => (&["--user", "--proxy-user", "-u", "-U"], Argument::UserAndPassword),
             "mysql" | "mysqldump" | "mysqladmin" | "mysqlimport" | "mysqlsh" | "mariadb"

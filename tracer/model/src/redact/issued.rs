@@ -25,16 +25,9 @@ const WEBHOOKS: [&str; 5] = [
 
 /// Returns the token that `word` is.
 pub(super) fn token(text: &str, word: &Range<usize>) -> Option<Range<usize>> {
-    // The word may begin with the rest of an escape, such as `%3D` or `\n`.
-    let start = match text[..word.start].bytes().next_back() {
-        Some(b'%') => word.start + 2,
-        Some(b'\\') => word.start + 1,
-        _ => word.start,
-    };
-    let token = text.get(start..word.end)?.trim_end_matches('.');
-
+    let token = text[word.clone()].trim_end_matches('.');
     let body = PREFIXES.iter().find_map(|prefix| token.strip_prefix(prefix))?;
-    is_random(body).then_some(start..start + token.len())
+    is_random(body).then_some(word.start..word.start + token.len())
 }
 
 /// Whether a text is generated, and no name such as `worker-7d9f8b6c5-x2k4j`.

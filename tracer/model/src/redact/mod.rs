@@ -18,13 +18,21 @@
 //! ```
 //!
 //! The whole value is replaced, whatever wraps it: `password: Some("x")` becomes `password: REDACTED`.
+//! Escapes are decoded first, and words stay: `password: too short` is a message.
 //! A secret without such a name or syntax is not found, and neither is personal data.
 
 mod commands;
+mod decoded;
 mod issued;
 mod names;
+mod paths;
+mod prose;
+mod redactor;
+mod redis;
 mod sql;
+mod sql_errors;
 mod sql_secrets;
+mod stored;
 mod text;
 mod triggers;
 mod wrapped;
@@ -32,10 +40,9 @@ mod wrapped;
 use std::borrow::Cow;
 use std::sync::Mutex;
 
-use super::{ArcStr, Attribute, Span, Status, TraceSet, Value};
+use super::{Attribute, TraceSet, Value};
 use crate::mutex::lock;
-use commands::Program;
-use names::Secret;
+use redactor::Redactor;
 
 pub use text::endpoint;
 
@@ -63,7 +70,8 @@ impl Redaction {
     /// Removes passwords, tokens, cookies and API keys.
     pub const SECRETS: Redaction = Redaction { secrets: true, sql_literals: false };
 
-    /// Also replaces the string and number literals of SQL statements by `?`.
+    /// Also replaces by `?` the literals and comments of SQL statements, and the values that the errors of
+    /// databases quote.
     #[must_use]
     pub const fn with_sql_literals(self) -> Redaction {
         Redaction { sql_literals: true, ..self }
@@ -71,12 +79,28 @@ impl Redaction {
 
     /// Redacts free text, such as a span name, a URL or an error message, in linear time.
     pub fn text(self, text: &str) -> Cow<'_, str> {
-        let masked = if self.sql_literals { sql::mask_embedded(text) } else { None };
+        let masked = if self.sql_literals { mask_sql(text) } else { None };
         let redacted = self.secrets.then(|| text::redact(masked.as_deref().unwrap_or(text)));
         redacted.flatten().or(masked).map_or(Cow::Borrowed(text), Cow::Owned)
     }
 
-    /// Redacts span names, status messages, and the attributes of resources, spans, events and links.
+    /// Redacts the name of a span or a step, whose plain words are never secrets.
+    fn name(self, name: &str) -> Cow<'_, str> {
+        match self.text(name) {
+            Cow::Owned(_) if prose::is_step_name(name) => Cow::Borrowed(name),
+            redacted => redacted,
+        }
+    }
+
+    /// Redacts the value of an attribute, which is a secret as a whole if its key says so.
+    pub fn value(self, key: &str, value: &str) -> String {
+        let mut attributes = vec![Attribute { key: key.into(), value: Value::Str(value.into()) }];
+        Redactor::new(self, 0).attributes(&mut attributes);
+        attributes.first().and_then(|it| it.value.as_str()).unwrap_or_default().to_owned()
+    }
+
+    /// Redacts span names, status messages, the attributes of resources, spans, events and links, and the
+    /// findings that an export has stored.
     pub fn apply(self, traces: &mut TraceSet) {
         Redactor::new(self, BATCH_SLOTS_LOG2).batch(traces);
     }
@@ -89,6 +113,12 @@ impl Redaction {
         }
         traces
     }
+}
+
+/// Masks the statements and the errors of databases in a text. Returns `None` if it has neither.
+fn mask_sql(text: &str) -> Option<String> {
+    let without_values = sql_errors::mask(text);
+    sql::mask_embedded(without_values.as_deref().unwrap_or(text)).or(without_values)
 }
 
 /// Redacts the batches of one input on any number of threads. Its caches last from batch to batch.
@@ -125,213 +155,6 @@ pub fn mask_echoes<'a>(response: &mut [u8], values: impl Iterator<Item = &'a [u8
                 response[start..start + secret.len()].fill(b'*');
             }
         }
-    }
-}
-
-/// The kind of content that an attribute key implies.
-#[derive(Clone, Copy, Debug)]
-enum Content {
-    Text,
-    Secret(Secret),
-    /// A query string or form body without the leading `?`.
-    Query,
-    /// SQL, or a part of it such as the conditions in a query plan.
-    Sql,
-    /// A value bound to a placeholder of a SQL statement.
-    SqlParameter,
-    /// The same if literals are kept. It may be a secret, if its statement names one.
-    KeptParameter,
-}
-
-/// A direct-mapped cache, indexed by the address of a shared string.
-///
-/// Readers intern keys and repeated values, so most strings are inspected only once. A slot keeps
-/// its string alive, so that the address cannot be reused for another one.
-struct Cache<T>(Vec<Option<(ArcStr, T)>>);
-
-impl<T: Clone> Cache<T> {
-    fn new(slots_log2: u32) -> Self {
-        Cache(vec![None; 1 << slots_log2])
-    }
-
-    fn get(&mut self, text: &ArcStr, compute: impl FnOnce() -> T) -> &T {
-        // Fibonacci hashing (Knuth): allocators give many strings the same low address bits.
-        let hash = (text.as_ptr().addr() as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 40;
-        let index = hash as usize & (self.0.len() - 1);
-        let slot = &mut self.0[index];
-        slot.take_if(|(known, _)| !ArcStr::ptr_eq(known, text));
-        &slot.get_or_insert_with(|| (text.clone(), compute())).1
-    }
-}
-
-/// Applies a [`Redaction`] to batches of spans.
-struct Redactor {
-    redaction: Redaction,
-    keys: Cache<Content>,
-    /// The replacement of each string; `None` if it has nothing to redact.
-    texts: Cache<Option<ArcStr>>,
-}
-
-impl Redactor {
-    fn new(redaction: Redaction, slots_log2: u32) -> Self {
-        Redactor { redaction, keys: Cache::new(slots_log2), texts: Cache::new(slots_log2) }
-    }
-
-    fn batch(&mut self, traces: &mut TraceSet) {
-        if self.redaction == Redaction::NONE {
-            return;
-        }
-        for resource in &mut traces.resources {
-            self.attributes(&mut resource.attributes);
-        }
-        for span in &mut traces.spans {
-            self.span(span);
-        }
-    }
-
-    fn span(&mut self, span: &mut Span) {
-        self.text(&mut span.name);
-        if let Status::Error(message) = &mut span.status {
-            self.text(message);
-        }
-        self.attributes(&mut span.attributes);
-        for event in &mut span.events {
-            self.text(&mut event.name);
-            self.attributes(&mut event.attributes);
-        }
-        for link in &mut span.links {
-            self.attributes(&mut link.attributes);
-        }
-    }
-
-    fn attributes(&mut self, attributes: &mut [Attribute]) {
-        let redaction = self.redaction;
-        let mut has_parameters = false;
-        for Attribute { key, value } in &mut *attributes {
-            let content = *self.keys.get(key, || content(key, redaction));
-            match (value, content) {
-                (Value::Str(text), Content::Text) => self.text(text),
-                (Value::Int(_), Content::Text) => {}
-                (value, Content::KeptParameter) => {
-                    has_parameters = true;
-                    self.value(value, Content::Text);
-                }
-                (value, _) => self.value(value, content),
-            }
-        }
-
-        if has_parameters {
-            self.parameters(attributes);
-        }
-    }
-
-    /// Redacts all bound values of a statement that names a secret, since any of them may be that.
-    fn parameters(&mut self, attributes: &mut [Attribute]) {
-        let statement = attributes.iter().find(|it| STATEMENT_KEYS.contains(&&*it.key));
-        if !statement.and_then(|it| it.value.as_str()).is_some_and(sql_secrets::names_secret) {
-            return;
-        }
-
-        for Attribute { value, .. } in attributes.iter_mut().filter(|it| is_parameter(&it.key)) {
-            self.value(value, Content::Secret(Secret::Password));
-        }
-    }
-
-    fn value(&mut self, value: &mut Value, content: Content) {
-        let replacement = match (&mut *value, content) {
-            (Value::Str(text), Content::Text) => return self.text(text),
-            (Value::Array(values), _) => return self.array(values, content),
-            (Value::Map(entries), Content::Secret(_) | Content::SqlParameter) => {
-                return entries.iter_mut().for_each(|entry| self.value(&mut entry.value, content));
-            }
-            (Value::Map(entries), _) => return self.attributes(entries),
-            (_, Content::SqlParameter) => "?".to_owned(),
-            (Value::Str(text), Content::Secret(secret)) => {
-                text::placeholder(text, secret).unwrap_or_else(|| text.to_string())
-            }
-            (Value::Bytes(_), Content::Secret(_))
-            | (Value::Int(_), Content::Secret(Secret::Password)) => text::REDACTED.to_owned(),
-            (Value::Str(query), Content::Query) => {
-                self.redaction.text(&format!("?{query}"))[1..].to_owned()
-            }
-            (Value::Str(sql), Content::Sql) => self.redaction.text(&sql::mask(sql)).into_owned(),
-            _ => return,
-        };
-        *value = Value::Str(replacement.into());
-    }
-
-    /// Redacts a list. In a command line, the argument after `--password` is a secret.
-    fn array(&mut self, values: &mut [Value], content: Content) {
-        let (mut previous, mut program) = (ArcStr::new(), None::<Program>);
-        for value in values {
-            let (Value::Str(argument), true) = (&*value, self.redaction.secrets) else {
-                self.value(value, content);
-                continue;
-            };
-            let argument = argument.clone();
-
-            let password = program.and_then(|it| it.password_in_argument(&previous, &argument));
-            let option = previous.strip_prefix('-').filter(|name| !name.contains('='));
-            if let Some(password) = password.filter(|password| !password.is_empty()) {
-                let mut redacted = argument.to_string();
-                redacted.replace_range(password, text::REDACTED);
-                *value = Value::Str(redacted.into());
-
-                program = program.filter(|program| program.takes_several());
-                previous = ArcStr::new();
-                continue;
-            }
-            self.value(value, option.and_then(names::classify).map_or(content, Content::Secret));
-
-            program = argument.rsplit(['/', '\\']).next().and_then(Program::named).or(program);
-            previous = argument;
-        }
-    }
-
-    fn text(&mut self, text: &mut ArcStr) {
-        let redaction = self.redaction;
-        let replace = || match redaction.text(text) {
-            Cow::Borrowed(_) => None,
-            Cow::Owned(redacted) => Some(ArcStr::from(redacted)),
-        };
-        // An unshared string will not be seen again, and must not evict one that will.
-        let replacement = match ArcStr::strong_count(text) {
-            Some(1) => replace(),
-            _ => self.texts.get(text, replace).clone(),
-        };
-        if let Some(redacted) = replacement {
-            *text = redacted;
-        }
-    }
-}
-
-/// The keys of a SQL statement. These and those below are from OpenTelemetry's semantic conventions.
-const STATEMENT_KEYS: [&str; 2] = ["db.query.text", "db.statement"];
-
-fn is_parameter(key: &str) -> bool {
-    ["db.query.parameter", "db.operation.parameter", "db.statement.parameter"]
-        .iter()
-        .any(|prefix| key.starts_with(prefix))
-}
-
-/// Classifies an attribute key.
-fn content(key: &str, redaction: Redaction) -> Content {
-    let Redaction { secrets, sql_literals } = redaction;
-    if sql_literals && (STATEMENT_KEYS.contains(&key) || key == "log.plan") {
-        return Content::Sql;
-    }
-    if sql_literals && is_parameter(key) {
-        return Content::SqlParameter;
-    }
-    if !secrets {
-        return Content::Text;
-    }
-
-    match names::classify(key) {
-        Some(secret) => Content::Secret(secret),
-        None if is_parameter(key) => Content::KeptParameter,
-        None if matches!(key, "url.query" | "http.query" | "http.query.string") => Content::Query,
-        None => Content::Text,
     }
 }
 

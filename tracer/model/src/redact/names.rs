@@ -14,8 +14,10 @@ pub(super) enum Secret {
 /// Names are compared by their last word, and no real name is longer than this many bytes.
 pub(super) const MAX_NAME_BYTES: usize = 128;
 
-const PASSWORDS: [&str; 9] = [
+const PASSWORDS: [&str; 11] = [
     "password",
+    "passwordconfirm",
+    "passwordconfirmation",
     "passwd",
     "passphrase",
     "passcode",
@@ -59,11 +61,17 @@ const IN_REQUESTS: [&str; 8] =
     ["sig", "signature", "auth", "jsessionid", "phpsessid", "sessionid", "awsaccesskeyid", "csrf"];
 /// Query parameters that hold either a secret or a short, ordinary value (`?code=US`).
 const AMBIGUOUS: [&str; 5] = ["key", "code", "sid", "session", "ticket"];
+/// Words that make the name of a secret that of a flag: `has_password`, `useDefaultCredentials`.
+const FLAGS: [&str; 8] = ["has", "is", "use", "uses", "needs", "require", "requires", "skip"];
 /// An ambiguous parameter is a secret from this length on, in bytes: the usual minimum of a password.
 const MIN_AMBIGUOUS_BYTES: usize = 8;
 
 /// Classifies an attribute key, header name or option name.
 pub(super) fn classify(name: &str) -> Option<Secret> {
+    classify_by_ending(name).filter(|_| !is_flag(name))
+}
+
+fn classify_by_ending(name: &str) -> Option<Secret> {
     let words = words(name);
     let has = |word: &str| words.iter().any(|known| known == word);
     let last = words.last()?;
@@ -84,6 +92,13 @@ pub(super) fn classify(name: &str) -> Option<Secret> {
     (is_token || is_in_request && ends_with(&words, &IN_REQUESTS)).then_some(Secret::Token)
 }
 
+/// Whether the last part of a dotted name begins as that of a flag does.
+fn is_flag(name: &str) -> bool {
+    let words = words(name.rsplit('.').next().unwrap_or(name));
+    // Redis' `requirepass` is the password itself.
+    matches!(&words[..], [first, .., last] if FLAGS.contains(&&**first) && last != "pass")
+}
+
 /// Classifies a column of a table or a key of a JSON object, where `pass` and `pwd` have one meaning.
 pub(super) fn classify_field(name: &str) -> Option<Secret> {
     let is_password = matches!(&words(name)[..], [word] if PASSWORDS.contains(&&**word));
@@ -94,7 +109,7 @@ pub(super) fn classify_field(name: &str) -> Option<Secret> {
 pub(super) fn classify_parameter(name: &str, value_bytes: usize) -> Option<Secret> {
     let words = words(name);
     let is_ambiguous = matches!(&words[..], [word] if AMBIGUOUS.contains(&&**word));
-    if ends_with(&words, &PASSWORDS) {
+    if ends_with(&words, &PASSWORDS) && !is_flag(name) {
         return Some(Secret::Password);
     }
     let is_token =
@@ -109,7 +124,7 @@ fn ends_with(words: &[String], list: &[&str]) -> bool {
 }
 
 /// Splits a name into lowercase words, at punctuation and at the humps of camelCase.
-fn words(name: &str) -> Vec<String> {
+pub(super) fn words(name: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
     let mut previous = b'.';
     for &byte in &name.as_bytes()[name.len().saturating_sub(MAX_NAME_BYTES)..] {

@@ -1,4 +1,4 @@
-//! Replaces the literals of SQL statements by `?`, as OpenTelemetry's query sanitization does.
+//! Replaces the literals and comments of SQL statements by `?`, as OpenTelemetry's query sanitization does.
 //!
 //! This is a lexer, not a parser, so it works on any dialect and on truncated statements. Double quotes
 //! delimit identifiers in standard SQL and strings in MySQL; they count as a string after a comparison,
@@ -24,6 +24,9 @@ pub(super) fn mask_embedded(text: &str) -> Option<String> {
             if word.eq_ignore_ascii_case(first) {
                 start.get_or_insert(at);
             } else if let Some(start) = start.filter(|_| word.eq_ignore_ascii_case(second)) {
+                // A comment may precede the statement.
+                let comment = ["/*", "-- "].iter().filter_map(|it| text[..start].find(it)).min();
+                let start = comment.unwrap_or(start);
                 return Some(format!("{}{}", &text[..start], mask(&text[start..])));
             }
         }
@@ -31,11 +34,20 @@ pub(super) fn mask_embedded(text: &str) -> Option<String> {
     None
 }
 
-/// Replaces every string and number literal in `sql` by `?`.
+/// Replaces every string and number literal in `sql`, and the text of every comment, by `?`.
 pub(super) fn mask(sql: &str) -> String {
     let mut masked = String::with_capacity(sql.len());
     let (mut copied, mut expects_value) = (0, false);
-    for token in Tokens::new(sql, 0) {
+    let mut tokens = Tokens::new(sql, 0);
+    while let Some(token) = tokens.next() {
+        if let Some((length, replacement)) = masked_comment(&sql[token.start..]) {
+            masked += &sql[copied..token.start];
+            masked += &replacement;
+            copied = token.start + length;
+            tokens = Tokens::new(sql, copied);
+            continue;
+        }
+
         let end = token.start + token.text.len();
         let is_literal = match token.text.as_bytes()[0] {
             b'\'' | b'0'..=b'9' => true,
@@ -54,6 +66,25 @@ pub(super) fn mask(sql: &str) -> String {
         }
     }
     masked + &sql[copied..]
+}
+
+/// Returns the length and the replacement of the comment that starts `text`, if one does.
+fn masked_comment(text: &str) -> Option<(usize, String)> {
+    // `#temp` and `#>` are no comments in the dialects that have them.
+    if let Some(mark) = ["--", "# "].iter().find(|mark| text.starts_with(**mark)) {
+        let length = text.find(['\r', '\n']).unwrap_or(text.len());
+        return Some((length, format!("{} ?", mark.trim_end())));
+    }
+
+    let inside = text.strip_prefix("/*")?;
+    let content = inside.split("*/").next()?;
+    let length = text.len().min(content.len() + "/**/".len());
+
+    // An optimizer hint explains the plan, so it loses only its literals.
+    match content.strip_prefix('+') {
+        Some(hint) if !hint.contains("/*") => Some((length, format!("/*+{}*/", mask(hint)))),
+        _ => Some((length, "/* ? */".to_owned())),
+    }
 }
 
 /// Returns the words of any text, each with its index.

@@ -4,7 +4,8 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
 use super::*;
-use crate::{Resource, SpanEvent};
+use crate::operation_names::shape;
+use crate::{ArcStr, Resource, Span, SpanEvent, Status, parts};
 
 const SECRET: &str = "s3cr3tS3CR3Ts3cr3t";
 
@@ -42,6 +43,9 @@ fn secrets_in_text_are_replaced_and_their_context_stays() {
         ("host=db password=% dbname=shop", " dbname=shop"),
         ("401 for Authorization: Bearer %\nHost: shop", "\nHost: shop"),
         ("Cookie: theme=dark; id=%", "Cookie: "),
+        ("invalid API key: % for app", " for app"),
+        ("token = % for app", " for app"),
+        ("/password/forgot/%", "/password/forgot/"),
         ("unknown token: %", "unknown token: "),
         ("x-api-key: % was rejected", " was rejected"),
         ("rejected Bearer %, retrying", ", retrying"),
@@ -112,6 +116,87 @@ fn secrets_in_text_are_replaced_and_their_context_stays() {
 }
 
 #[test]
+fn a_secret_is_found_in_any_spelling() {
+    for (template, expected) in [
+        ("Server=db; Uid=app; Pwd=§ §; Pooling=true", "Server=db; Uid=app; Pwd=R; Pooling=true"),
+        ("Server=db; pwd = plain;", "Server=db; pwd = R;"),
+        ("Uid=app;Pwd={§};a=b", "Uid=app;Pwd=R;a=b"),
+        ("user=app pass=§ host=db", "user=app pass=R host=db"),
+        ("auth app §", "auth R"),
+        ("password\t=\t§", "password\t=\tR"),
+        ("{\"password\":\n \"§\"}", "{\"password\":\n \"R\"}"),
+        ("GET a\nHello 2 Auth app plain\nGET b", "GET a\nHello 2 Auth R\nGET b"),
+        ("user%5Bpassword%5D=§%26§+§&a=b", "user%5Bpassword%5D=R&a=b"),
+        ("%70assword=§&a=b", "%70assword=R&a=b"),
+        ("a=%7B%22password%22%3A+%22§%22%7D", "a=%7B%22password%22%3A+%22R%22%7D"),
+        ("u=db%253A%252F%252Fapp%253A§%2540host", "u=db%253A%252F%252Fapp%253AR%2540host"),
+        (r"db:\/\/app:§@host", r"db:\/\/app:R@host"),
+        (r"{\u0022password\u0022:\u0022§\u0022}", r"{\u0022password\u0022:\u0022R\u0022}"),
+        ("{&quot;password&quot;:&quot;§&quot;}", "{&quot;password&quot;:&quot;R&quot;}"),
+        (r#"headers["Password"] = "§""#, r#"headers["Password"] = "R""#),
+        ("password: opensesame", "password: R"),
+        ("Login { password: abc, port: 5 }", "Login { password: R port: 5 }"),
+        ("user: app\npassword: abc\nport: 5", "user: app\npassword: R\nport: 5"),
+        ("Authorization: basic abc", "Authorization: R"),
+    ] {
+        let once = Redaction::SECRETS.text(&template.replace('§', SECRET)).into_owned();
+        assert_eq!(once.replace("REDACTED", "R"), expected);
+        assert_eq!(Redaction::SECRETS.text(&once), once);
+    }
+
+    for statement in ["auth plain", r#""AUTH" "app" "plain""#] {
+        let value = redacted(Redaction::SECRETS, "db.statement", text(statement));
+        assert!(!value.as_str().unwrap().contains("plain"), "{value:?}");
+    }
+}
+
+#[test]
+fn a_token_in_a_path_is_replaced_and_its_route_stays_one_operation() {
+    for route in
+        ["/password/reset/§", "/reset/MQ/§/", "/accept-invite/§?a=b", "/api/token/§", "/hooks/§"]
+    {
+        let [one, other] = [SECRET, "7f3a9c01b7e24d5f8a6c93d1e0b47a52"].map(|token| {
+            let name = Redaction::SECRETS.text(&route.replace('§', token)).into_owned();
+            assert!(!name.contains(token), "{name}");
+            name
+        });
+        assert_ne!(one, other);
+        assert_eq!([shape(&one), shape(&other)], [0, 1].map(|_| Some(route.replace('§', "*"))));
+    }
+}
+
+#[test]
+fn flags_and_the_names_of_steps_stay() {
+    for (key, value) in [("user.has_password", "yes"), ("password", "True"), ("first_token", "9ms")]
+    {
+        assert_eq!(Redaction::SECRETS.value(key, value), value);
+    }
+
+    let span = Span { name: "password: retrieve".into(), ..Span::default() };
+    let traces = TraceSet { resources: Vec::new(), spans: vec![span] };
+    assert_eq!(Redaction::SECRETS.applied_to(&traces).spans, traces.spans);
+}
+
+#[test]
+fn stored_findings_lose_their_secrets_and_stay_json() {
+    const KEY: &str = "raftlens.stored.report";
+    let report = |value: &str, statement: &str| {
+        let padding = "x".repeat(parts::MAX_BYTES - 60);
+        format!(
+            r#"{{"a":"{padding}","predicate":{{"key":"db.password","test":{{"equals":"{value}"}}}},"headline":"db.password={value} slows load","statement":"{statement}","slow":8}}"#
+        )
+    };
+
+    let exact = report(r#"my \"own\" words"#, "SELECT a FROM t WHERE b = 7");
+    let span = Span { attributes: parts::split(KEY, &exact), ..Span::default() };
+    let mut traces = TraceSet { resources: Vec::new(), spans: vec![span] };
+    Redaction::SECRETS.with_sql_literals().apply(&mut traces);
+
+    let expected = report("REDACTED", "SELECT a FROM t WHERE b = ?");
+    assert_eq!(parts::join(&traces.spans[0].attributes, KEY), Some(expected));
+}
+
+#[test]
 fn a_token_is_found_by_the_prefix_of_its_issuer() {
     for prefix in issued::PREFIXES {
         for before in ["rejected ", "/v1/", "next%3D", r"line\n"] {
@@ -163,6 +248,20 @@ fn ordinary_text_stays() {
         "registry/app:1.2@sha256:0a1b",
         "invalid token: expired",
         "Bearer token is missing",
+        "failed to check authorization: dial tcp: connection refused",
+        "authorization: token expired",
+        "password: load, password: validate",
+        "invalid password: 3 attempts left",
+        "read api_key: x509: unknown authority",
+        "auth failed for app",
+        "AUTH failed",
+        "authorization: RBAC: access denied",
+        "check password: 10.0.0.1:389: connection refused",
+        "/share/2026-annual-report-Final",
+        "failed; code=DeadlineExceeded; pass=12; PWD=/srv/app2",
+        "/commit/9fceb02d0ae598e95dc970b74767f19372d61af8",
+        "https://login.example.org/550e8400-e29b-41d4-a716-446655440000/oauth2",
+        "/auth.Verifier/ResendConfirmationMail /verify/ResendConfirmationMail",
         "basic block 7",
         "Token::parse",
         "auth.Service/Password",
@@ -265,10 +364,20 @@ fn sql_literals_are_masked_on_request() {
             r#"SELECT "a" FROM t WHERE "t"."a" = "u"."b""#,
         ),
         ("UPDATE t SET a = $x$é's$x$ WHERE b = $1", "UPDATE t SET a = ? WHERE b = $1"),
+        ("DELETE /* it's */ FROM `t 1` WHERE a = 'cut of", "DELETE /* ? */ FROM `t 1` WHERE a = ?"),
+        ("/* user='ann' */ SELECT a -- for ann\nFROM t # ann", "/* ? */ SELECT a -- ?\nFROM t # ?"),
         (
-            "DELETE /* it's */ FROM `t 1` WHERE a = 'cut of",
-            "DELETE /* it's */ FROM `t 1` WHERE a = ?",
+            "SELECT /*+ USE_INDEX(t, a) */ a FROM #t --ann",
+            "SELECT /*+ USE_INDEX(t, a) */ a FROM #t -- ?",
         ),
+        ("Duplicate entry 'O'Neil' for key 'name'", "Duplicate entry '?' for key 'name'"),
+        ("Key (email)=(ann@example.org) already exists.", "Key (email)=(?) already exists."),
+        ("Failing row contains (7, ann).\nok", "Failing row contains (?).\nok"),
+        (
+            r#"invalid input syntax for type uuid: "ann""#,
+            r#"invalid input syntax for type uuid: "?""#,
+        ),
+        ("The duplicate key value is (ann).", "The duplicate key value is (?)."),
         ("error 1062 in: insert into t values (7)", "error 1062 in: insert into t values (?)"),
         ("select 3 of 4 items", "select 3 of 4 items"),
     ] {
@@ -340,6 +449,7 @@ proptest! {
         "(", ")", "{", ",", "b", "Some", "Password", "identified", "by", "select", "from", "$", "`", "/*", "7", "%3D", "%26",
         "curl", "mysql", "sshpass", " -p", " -u", "-", "into", "values", "set", " for ", "<", ">", "</", "value",
         "PRIVATE KEY-----", "ghp_", "%", ":thin:", "hooks.slack.com/services/", "auth", "is ",
+        "+", "\\u0022", "\\n", "&quot;", "]", "/reset/", "pwd", "--", "/*+", "*/", "Duplicate entry '", "ghé",
     ]), 0..14)) {
         let original = fragments.concat();
         let redacted = Redaction::SECRETS.with_sql_literals().text(&original);

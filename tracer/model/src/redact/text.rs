@@ -3,7 +3,8 @@
 //!
 //! One pass finds the [`triggers`], the substrings that every secret has in its name or
 //! syntax. Only the surroundings of a match are parsed, and the search resumes after them, so
-//! the time is linear in the length of the text.
+//! the time is linear in the length of the text. A text with escapes is searched again after each
+//! layer of them is [decoded](Decoded).
 
 use std::ops::Range;
 
@@ -11,16 +12,17 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 
 use super::commands::Program;
+use super::decoded::Decoded;
 use super::names::{self, MAX_NAME_BYTES, Secret};
-use super::{issued, sql_secrets, triggers, wrapped};
+use super::{issued, paths, prose, redis, sql_secrets, triggers, wrapped};
+use crate::operation_names::REDACTED_TOKEN;
 
 /// The placeholder for a secret.
 pub(super) const REDACTED: &str = "REDACTED";
 /// User info of a URL is looked for within this many bytes. An AWS IAM database token has about 900.
 const MAX_USER_INFO_BYTES: usize = 2_048;
-/// After `password` and a space, a word with letters and digits is one from this length on, in bytes: the
-/// shortest that common policies allow.
-const MIN_PASSWORD_BYTES: usize = 6;
+/// The most layers of escapes that are decoded: a URL in a parameter of a URL in JSON.
+const MAX_LAYERS: usize = 3;
 
 /// The bytes of a secret in a text, and its kind.
 type Found = (Range<usize>, Secret);
@@ -28,22 +30,12 @@ type Found = (Range<usize>, Secret);
 /// Returns `text` with its secrets replaced, or `None` if it has none.
 pub(super) fn redact(text: &str) -> Option<String> {
     // Most texts have no trigger.
-    triggers::find(text, 0)?;
+    if !triggers::may_have_secret(text) {
+        return None;
+    }
 
-    // The name of a key or a column may stand far from its value, so those have passes of their own.
-    let passwords = |ranges: Vec<_>| ranges.into_iter().map(|range| (range, Secret::Password));
-    let without_keys = replace(text, passwords(issued::private_keys(text)));
-    let text = without_keys.as_deref().unwrap_or(text);
-    let without_values = replace(text, passwords(sql_secrets::find(text)));
-    let text = without_values.as_deref().unwrap_or(text);
-
-    replace(text, Scanner { text, ..Scanner::default() }).or(without_values).or(without_keys)
-}
-
-/// Returns `text` with the placeholders of `secrets`, which are in order; `None` if it stays the same.
-fn replace(text: &str, secrets: impl Iterator<Item = Found>) -> Option<String> {
     let (mut redacted, mut copied) = (String::new(), 0);
-    for (range, secret) in secrets {
+    for (range, secret) in merge(secrets(text, MAX_LAYERS)) {
         if let Some(placeholder) = placeholder(&text[range.clone()], secret) {
             redacted += &text[copied..range.start];
             redacted += &placeholder;
@@ -51,6 +43,50 @@ fn replace(text: &str, secrets: impl Iterator<Item = Found>) -> Option<String> {
         }
     }
     (copied > 0).then(|| redacted + &text[copied..])
+}
+
+/// Returns the secrets in `text`, and below up to `layers` of its escapes. They may overlap.
+///
+/// The text is also searched as it is, since only there an escaped `@` or `&` differs from a separator.
+fn secrets(text: &str, layers: usize) -> Vec<Found> {
+    let mut found = Vec::new();
+    if triggers::find(text, 0).is_some() {
+        found.extend(Scanner { text, ..Scanner::default() });
+
+        // The name of a key or a column may stand far from its value, so those have passes of their own.
+        let distant = issued::private_keys(text).into_iter().chain(sql_secrets::find(text));
+        found.extend(distant.map(|range| (range, Secret::Password)));
+    }
+
+    if layers > 0
+        && let Some(decoded) = Decoded::new(text)
+    {
+        let below = merge(secrets(&decoded.text, layers - 1));
+        found.extend(below.into_iter().map(|(range, kind)| (decoded.original_value(range), kind)));
+    }
+    found
+}
+
+/// Sorts secrets, and joins those that overlap.
+fn merge(mut secrets: Vec<Found>) -> Vec<Found> {
+    secrets.retain(|(range, _)| !range.is_empty());
+    secrets.sort_by_key(|(range, _)| range.start);
+
+    let mut merged: Vec<Found> = Vec::new();
+    for (range, secret) in secrets {
+        let Some((last, kind)) = merged.last_mut().filter(|(last, _)| range.start < last.end)
+        else {
+            merged.push((range, secret));
+            continue;
+        };
+
+        last.end = last.end.max(range.end);
+        // A fingerprint would let a reader test guesses of a password.
+        if secret == Secret::Password {
+            *kind = secret;
+        }
+    }
+    merged
 }
 
 /// Finds the secrets around the triggers of a text, in order.
@@ -99,7 +135,8 @@ impl Scanner<'_> {
                 self.parsed = name.end;
                 self.program = Program::named(&text[name.clone()]).or(self.program);
 
-                let token = issued::token(text, &name).map(|token| (token, Secret::Token));
+                let token = issued::token(text, &name).or_else(|| paths::token_after(text, &name));
+                let token = token.map(|token| (token, Secret::Token));
                 token.or_else(|| jwt(text, &name)).or_else(|| value_after(text, name))
             }
         }
@@ -116,12 +153,12 @@ impl Scanner<'_> {
     }
 }
 
-/// Returns the replacement of a secret, or `None` if it is empty or already redacted.
+/// Returns the replacement of a secret, or `None` if it is no value or already redacted.
 pub(super) fn placeholder(value: &str, secret: Secret) -> Option<String> {
-    let is_fingerprint = |rest: &str| rest.is_empty() || rest.starts_with('-') && rest.len() == 7;
-    if value.is_empty() || value.strip_prefix(REDACTED).is_some_and(is_fingerprint) {
+    if is_redacted(value) || is_no_value(value) || secret == Secret::Token && is_figure(value) {
         return None;
     }
+
     let is_basic = value.get(..6).is_some_and(|scheme| scheme.eq_ignore_ascii_case("basic "));
     if secret == Secret::Password || is_basic {
         return Some(REDACTED.to_owned());
@@ -129,7 +166,27 @@ pub(super) fn placeholder(value: &str, secret: Secret) -> Option<String> {
     // 32-bit FNV-1a, folded to 24 bits: the same on every platform and in every run.
     let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     let hash = value.bytes().fold(0x811c_9dc5, step);
-    Some(format!("{REDACTED}-{:06x}", (hash >> 24) ^ (hash & 0xff_ffff)))
+    Some(format!("{REDACTED_TOKEN}{:06x}", (hash >> 24) ^ (hash & 0xff_ffff)))
+}
+
+fn is_redacted(value: &str) -> bool {
+    value == REDACTED || value.strip_prefix(REDACTED_TOKEN).is_some_and(|hash| hash.len() == 6)
+}
+
+/// Whether a value only says whether there is a secret.
+fn is_no_value(value: &str) -> bool {
+    let words = ["", "true", "false", "null", "none", "nil", "<nil>", "undefined"];
+    words.iter().any(|word| value.eq_ignore_ascii_case(word))
+}
+
+/// Whether a value is a count or a duration, as that of `time_to_first_token` is.
+fn is_figure(value: &str) -> bool {
+    /// A one-time code has at least four digits.
+    const MAX_DIGITS: usize = 3;
+
+    let unit = value.trim_start_matches(|it: char| it.is_ascii_digit() || it == '.');
+    let is_count = unit.is_empty() && (value.len() <= MAX_DIGITS || value.contains('.'));
+    is_count || unit.len() < value.len() && ["ns", "us", "µs", "ms", "s"].contains(&unit)
 }
 
 /// Returns an endpoint as an error message may repeat it: without user info and query tokens.
@@ -224,10 +281,7 @@ fn jwt(text: &str, word: &Range<usize>) -> Option<Found> {
 fn value_after(text: &str, name: Range<usize>) -> Option<Found> {
     let bytes = text.as_bytes();
     let word = &text[name.clone()];
-    let after_spaces = |from: usize| scan(text, from, |byte| *byte != b' ');
-    if bytes.get(name.end..name.end + 3).is_some_and(|sign| sign.eq_ignore_ascii_case(b"%3D")) {
-        return encoded_parameter(text, name);
-    }
+    let after_spaces = |from: usize| scan(text, from, |byte| !b" \t".contains(byte));
     let name_end = scan(text, name.end, |byte| !b"\\\"']".contains(byte));
     let in_structure = value_in_tuple(text, &name, name_end)
         .or_else(|| value_in_pair(text, &name))
@@ -238,23 +292,24 @@ fn value_after(text: &str, name: Range<usize>) -> Option<Found> {
     let separator = after_spaces(name_end);
     let Some(&sign @ (b'=' | b':')) = bytes.get(separator) else {
         return (name_end == name.end && separator > name_end)
-            .then(|| value_after_space(text, word, separator))?;
+            .then(|| value_after_space(text, name, separator))?;
     };
     let after_sign = separator + 1 + usize::from(bytes.get(separator + 1) == Some(&b'>'));
-    let start = after_spaces(after_sign);
+    let start = value_start(text, after_sign);
     let previous = name.start.checked_sub(1).map(|at| bytes[at]);
     let is_parameter = sign == b'=' && matches!(previous, Some(b'?' | b'&' | b';'));
+    let is_setting = sign == b'=' && follows_setting(&text[..name.start]);
     let is_field = sign == b':' && wrapped::is_string(text, start);
     let secret = if is_parameter {
         // Only the length of an ambiguous value matters, and a long one is consumed.
         names::classify_parameter(word, usize::MAX)?
-    } else if is_field && word == "auth" {
+    } else if is_field && word.eq_ignore_ascii_case("auth") {
         // Docker's `config.json`.
         return quoted(text, start).and_then(|value| basic_credentials(text, value));
-    } else if is_field {
+    } else if is_field || sign == b'=' && may_be_password(&text[start..], is_setting) {
         names::classify_field(word)?
     } else {
-        names::classify(word)?
+        names::classify(word).or_else(|| spaced_key(text, &name))?
     };
     if let Some(value) = quoted(text, start) {
         return Some((value, secret));
@@ -273,17 +328,31 @@ fn value_after(text: &str, name: Range<usize>) -> Option<Found> {
         b':' => {
             is_label && bytes.get(start) != Some(&b':') && !matches!(previous, Some(b'/' | b'@'))
         }
-        _ => start == after_sign || secret != Secret::Token,
+        _ => start == after_sign || secret != Secret::Token || is_generated(&text[start..]),
     };
     if !is_assignment && wrapped_end.is_none() {
         return None;
     }
+
+    let is_prose = sign == b':' && start > after_sign && name_end == name.end;
+    if is_prose
+        && wrapped_end.is_none()
+        && prose::is_message(&text[..name.start], &text[start..])
+        && !(secret == Secret::Header && prose::has_credentials(&text[start..]))
+    {
+        return None;
+    }
+
     let end = match secret {
+        // The headline of a finding goes on after a value that was redacted before.
+        _ if starts_with_placeholder(&text[start..]) => start,
         // The line goes on with other fields.
         Secret::Header if wrapped_end.is_some_and(|end| text[start..end].contains('"')) => start,
         Secret::Header if !is_parameter => scan(text, start, |byte| b"\r\n".contains(byte)),
         // A password may contain anything but the separator of its list.
-        Secret::Password if previous == Some(b';') => scan(text, start, |byte| *byte == b';'),
+        Secret::Password if is_setting || previous == Some(b';') => {
+            scan(text, start, |byte| *byte == b';')
+        }
         Secret::Password => scan(text, start, |byte| b"&\" \t\r\n".contains(byte)),
         _ => scan(text, start, |byte| b"&;,#)}\"' \t\r\n".contains(byte)),
     };
@@ -294,7 +363,8 @@ fn value_after(text: &str, name: Range<usize>) -> Option<Found> {
     }
     let value = &text[start..end];
     // The credentials follow, and their scheme is a trigger.
-    if matches!(value, "Bearer" | "Basic") && text[end..].starts_with(' ') {
+    let is_scheme = ["bearer", "basic"].iter().any(|scheme| value.eq_ignore_ascii_case(scheme));
+    if is_scheme && text[end..].starts_with(' ') {
         return None;
     }
     let is_short = is_parameter && names::classify_parameter(word, value.len()).is_none();
@@ -302,19 +372,57 @@ fn value_after(text: &str, name: Range<usize>) -> Option<Found> {
     Some((if is_short || is_placeholder(value) { end..end } else { start..end }, secret))
 }
 
-/// Finds the secret after `name%3D` in a percent-encoded URL, such as a `redirect_uri`.
-fn encoded_parameter(text: &str, name: Range<usize>) -> Option<Found> {
-    let secret = names::classify(&text[name.clone()])?;
-    let start = name.end + "%3D".len();
-    let is_end = |at: &usize| {
-        let rest = &text.as_bytes()[*at..];
-        rest.starts_with(b"%26") || b"&\" \t\r\n".contains(&rest[0])
-    };
-    Some((start..(start..text.len()).find(is_end).unwrap_or(text.len()), secret))
+/// Returns the start of the value after a sign. A quoted one may be on the next line.
+fn value_start(text: &str, after_sign: usize) -> usize {
+    let on_any_line = scan(text, after_sign, |byte| !byte.is_ascii_whitespace());
+    if wrapped::is_string(text, on_any_line) {
+        return on_any_line;
+    }
+    scan(text, after_sign, |byte| !b" \t".contains(byte))
 }
 
-/// Finds the secret at `start`, which follows `word` and a space.
-fn value_after_space(text: &str, word: &str, start: usize) -> Option<Found> {
+/// Classifies a name that prose writes as two words: `API key`.
+fn spaced_key(text: &str, name: &Range<usize>) -> Option<Secret> {
+    if !text[name.clone()].eq_ignore_ascii_case("key") {
+        return None;
+    }
+
+    let before = text[..name.start].strip_suffix(' ')?;
+    let first = before.bytes().rev().take(MAX_NAME_BYTES).take_while(u8::is_ascii_alphabetic);
+    names::classify(&text[before.len() - first.count()..name.end])
+}
+
+/// Whether a text begins with a generated token, and not with the name of a column.
+fn is_generated(text: &str) -> bool {
+    let length = text.bytes().take(MAX_NAME_BYTES).take_while(is_name_byte).count();
+    issued::is_random(&text[..length]) && prose::looks_like_password(&text[..length])
+}
+
+/// Whether a text ends as `Server=db; ` does, so that another setting of a connection string follows.
+fn follows_setting(before: &str) -> bool {
+    let Some(setting) = before.trim_end_matches(' ').strip_suffix(';') else { return false };
+    setting.bytes().rev().take(MAX_NAME_BYTES).any(|byte| byte == b'=')
+}
+
+/// Whether the value that starts `rest` makes `pass` or `pwd` a password, and not a count or a directory.
+fn may_be_password(rest: &str, is_setting: bool) -> bool {
+    let start = &rest[..rest.floor_char_boundary(MAX_NAME_BYTES)];
+    let (value, after) = start.split_at(start.find([';', '&', ' ', '\n']).unwrap_or(start.len()));
+    if value.starts_with(['/', '~']) || value.contains(":\\") || is_figure(value) {
+        return false;
+    }
+    is_setting || after.starts_with([';', '&']) || prose::looks_like_password(value)
+}
+
+/// Whether a text begins with a placeholder and a space.
+fn starts_with_placeholder(text: &str) -> bool {
+    let start = &text[..text.floor_char_boundary(MAX_NAME_BYTES)];
+    start.split_once(' ').is_some_and(|(first, _)| is_redacted(first))
+}
+
+/// Finds the secret at `start`, which follows `name` and a space.
+fn value_after_space(text: &str, name: Range<usize>, start: usize) -> Option<Found> {
+    let word = &text[name.clone()];
     let is = |keyword: &str| word.eq_ignore_ascii_case(keyword);
     let token = || start..scan(text, start, |byte| b",;\"' \t\r\n".contains(byte));
     if is("bearer") {
@@ -331,10 +439,8 @@ fn value_after_space(text: &str, word: &str, start: usize) -> Option<Found> {
     if is("password") && wrapped::is_string(text, start) {
         return Some((quoted(text, start)?, Secret::Password));
     }
-    // Redis' `AUTH [user] password` and `HELLO 3 AUTH user password`, as a whole statement.
-    let is_hello = matches!(&text[..start], "HELLO 3 AUTH " | "hello 3 auth ");
-    if is_hello || &text[..start] == "AUTH " {
-        return Some((start..text.len(), Secret::Password));
+    if is("auth") {
+        return Some((redis::in_text(text, name, start)?, Secret::Password));
     }
 
     let secret = names::classify(word)?;
@@ -357,9 +463,7 @@ fn value_in_prose(text: &str, start: usize, secret: Secret) -> Option<Found> {
     let has_both =
         value.contains(|it: char| it.is_ascii_digit()) && value.starts_with(char::is_alphanumeric);
     let has_form = match secret {
-        Secret::Password => {
-            value.len() >= MIN_PASSWORD_BYTES && value.contains(char::is_alphabetic)
-        }
+        Secret::Password => prose::looks_like_password(value),
         Secret::Token => issued::is_random(value),
         Secret::Header => false,
     };
@@ -398,7 +502,9 @@ fn value_in_tuple(text: &str, name: &Range<usize>, after_name: usize) -> Option<
 /// Finds the secret in `{"name": "DB_PASSWORD", "value": "x"}`, as Kubernetes and HAR have it, also in YAML.
 fn value_in_pair(text: &str, name: &Range<usize>) -> Option<Found> {
     let key = scan(text, name.end, |byte| !b"\\\"', \r\n".contains(byte));
-    let rest = text[key..].strip_prefix("value")?.trim_start_matches(['\\', '"', '\'']);
+    let (field, rest) = text[key..].split_at_checked("value".len())?;
+    let rest =
+        field.eq_ignore_ascii_case("value").then_some(rest)?.trim_start_matches(['\\', '"', '\'']);
     let start = text.len() - rest.strip_prefix(':')?.trim_start_matches(' ').len();
     let secret = names::classify(&text[name.clone()])?;
 
@@ -426,7 +532,8 @@ fn value_in_element(text: &str, name: &Range<usize>) -> Option<Found> {
 fn is_placeholder(value: &str) -> bool {
     let value = value.trim_end_matches([',', ')', ';', '}', ']', '\\']);
     let is_numbered = |digits: &str| digits.bytes().all(|byte| byte.is_ascii_digit());
-    matches!(value, "?" | "%s" | "*" | "null" | "None" | "true" | "false" | REDACTED)
+    matches!(value, "?" | "%s" | "*" | REDACTED)
+        || is_no_value(value)
         || value.starts_with('{')
         || value.strip_prefix('$').is_some_and(is_numbered)
 }

@@ -6,6 +6,7 @@
 use std::ops::Range;
 
 use super::names::MAX_NAME_BYTES;
+use super::prose;
 
 /// Returns the content of the quoted string at `start`, and the index after its closing quote.
 ///
@@ -55,7 +56,12 @@ pub(super) fn end(text: &str, start: usize) -> Option<usize> {
 /// Whether the text after a `{` is that of `{token}` or `{{ .Token }}`.
 fn is_template_variable(rest: &[u8]) -> bool {
     let is_in_name = |byte: &&u8| byte.is_ascii_alphanumeric() || b"_-.{ $".contains(byte);
-    rest.iter().take(MAX_NAME_BYTES).find(|byte| !is_in_name(byte)).is_none_or(|byte| *byte == b'}')
+    let (name, after) =
+        rest.split_at(rest.iter().take(MAX_NAME_BYTES).take_while(is_in_name).count());
+
+    // ODBC puts a value in braces.
+    let is_value = str::from_utf8(name).is_ok_and(prose::looks_like_password);
+    !is_value && after.first().is_none_or(|byte| *byte == b'}')
 }
 
 /// Returns the index after the bracket that closes the one at `open`.

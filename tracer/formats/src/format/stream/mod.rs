@@ -4,7 +4,6 @@
 pub mod enclosed;
 mod members;
 mod open;
-pub mod parts;
 mod pending;
 mod sections;
 mod whole;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::{Attribute, Value, find};
+use crate::{Attribute, Value, find};
 
 /// Maximum length of a part in bytes: the default of Tempo's `max_attribute_bytes`.
 pub const MAX_BYTES: usize = 2_048;
@@ -35,7 +35,7 @@ pub fn first_part(text: &str) -> &str {
     }
     let fitting = (0..=MAX_BYTES).rev().find_map(|end| text.get(..end)).unwrap_or_default();
 
-    // Each part is redacted by itself, so lines and JSON strings stay whole where they can.
+    // A part of plain text is redacted by itself, so lines and strings stay whole where they can.
     let separator = fitting.rfind('\n').or_else(|| fitting.rfind(",\""));
     separator.map_or(fitting, |at| &fitting[..=at])
 }
