@@ -20,6 +20,7 @@ mod propagation;
 mod questions;
 mod script_diagram;
 mod script_files;
+mod script_secrets;
 mod scripted;
 mod search;
 #[cfg(test)]

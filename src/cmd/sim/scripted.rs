@@ -20,10 +20,10 @@ use tracing::level_filters::LevelFilter;
 use super::export::Export;
 use super::propagation::RecordedPropagator;
 use super::script_files::{self, ScriptRun};
-use super::{explain, labels, violation};
+use super::{explain, labels, script_secrets, violation};
 use crate::args::usage::Usage;
 use crate::input::text_file;
-use crate::output::{file, note, progress};
+use crate::output::{file, note, progress, redaction};
 
 /// The whole of a run, in nanoseconds of simulated time.
 const WHOLE_RUN: Range<u64> = 0..u64::MAX;
@@ -53,6 +53,7 @@ pub(crate) fn run(
     let name = path.display();
     file::protect(path);
     let text = text_file::read(path).with_context(|| format!("cannot read {name}"))?;
+    let text = script_secrets::redact(&text, redaction::selected());
     let requests = count_requests(&text).map_err(|error| Usage(format!("{name}: {error}")))?;
     let script = Script { text, rules_off, is_large: requests > MAX_DETAILED_REQUESTS };
     if script.is_large {
