@@ -13,4 +13,5 @@ mod order;
 #[cfg(unix)]
 mod outputs;
 mod planted_secrets;
+mod secret_corpus;
 mod sharing;

@@ -4,7 +4,7 @@ use raftlens_test_support::workload::{Fault, Workload, text};
 use raftlens_tracer::analysis::{Analysis, Options};
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::internal::show::jaeger_export::jaeger_export;
-use raftlens_tracer::model::{Status, TraceSet};
+use raftlens_tracer::model::{Span, SpanId, Status, TraceId, TraceSet};
 use raftlens_viz::FlowGraph;
 
 use crate::sandbox::Sandbox;
@@ -139,6 +139,53 @@ fn an_export_keeps_the_report_of_its_source_medium_test() {
     assert!(!source["findings"].as_array().unwrap().is_empty());
     assert_eq!(source["findings"][0]["headline"], export["findings"][0]["headline"]);
     assert!(!export.to_string().contains(MARK));
+}
+
+#[test]
+#[ignore = "medium: slow without optimization"]
+fn the_stored_findings_of_an_exact_export_are_redacted_when_it_is_read_medium_test() {
+    let mut traces = TraceSet { resources: vec![Default::default()], spans: Vec::new() };
+    for request in 1..=64_u64 {
+        let (key, ms) = if request % 8 == 0 { (MARK, 300) } else { ("Ty6bN3sJe9Fa1GuK", 5) };
+        let start_ns = (1_790_000_000 + request) * 1_000_000_000;
+        traces.spans.push(Span {
+            trace_id: TraceId(request.into()),
+            span_id: SpanId(request),
+            name: "GET /cart".into(),
+            start_ns,
+            end_ns: start_ns + ms * 1_000_000,
+            attributes: vec![text("api_key", key)],
+            ..Span::default()
+        });
+    }
+
+    let sandbox = Sandbox::new();
+    sandbox.write("all", &traces, Format::OtlpJsonLines);
+    sandbox.stdout(&["convert", "all", "--slow", "--no-redact", "-f", "otlp-jsonl", "-o", "input"]);
+
+    let [source, export] = ["all", "input"].map(|it| sandbox.json(&["slow", it]));
+    assert_eq!(source["findings"][0]["predicate"]["key"], "api_key");
+    assert_eq!(source["findings"], export["findings"]);
+    assert!(!exported(&sandbox, &[], "again.jaeger.json").contains(MARK));
+}
+
+#[test]
+#[ignore = "medium: slow without optimization"]
+fn no_output_of_a_script_has_its_secrets_medium_test() {
+    let sandbox = Sandbox::new();
+    let script = format!(
+        "world\nelect n1\nwrite n1 db/password {MARK}\nwrite n1 db/password {MARK}2\nread n1 db/password\n\
+         write n1 ghp_{MARK} v\nsay n1 password={MARK}\ncheck\n"
+    );
+    sandbox.write_text("secrets.sim", &script);
+
+    let printed = sandbox.stdout(&["sim", "--script", "secrets.sim", "-o", "run"]);
+    assert!(printed.contains("-> sound"), "{printed}");
+    for output in
+        [printed, sandbox.read_text("run/script.svg"), sandbox.read_text("run/script.dot")]
+    {
+        assert!(!output.contains(MARK) && output.contains("REDACTED"), "{output}");
+    }
 }
 
 #[test]
