@@ -53,7 +53,8 @@
 //! Values may nest at most 128 levels deep. A stream holds a window of the input, one batch, and a
 //! few thousand interned strings; no span may be larger than [`ReadOptions::most_item_bytes`]. A
 //! non-streaming read stops when a compressed input expands to more than
-//! [`ReadOptions::most_unpacked_bytes`]. An uncompressed input is bounded only by its file size.
+//! [`ReadOptions::most_unpacked_bytes`], and any read at 64 MiB of compressed padding in a row.
+//! An uncompressed input is bounded only by its file size.
 //!
 //! # Unsupported formats
 //!

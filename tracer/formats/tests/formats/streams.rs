@@ -343,6 +343,34 @@ fn a_decompression_bomb_stops_at_the_limits() {
     assert!(matches!(error, FormatError::TooLarge { .. }), "{error}");
 }
 
+#[test]
+#[ignore = "medium: decompresses 64 MiB four times"]
+fn compressed_padding_is_refused_before_it_is_parsed_medium_test() {
+    let gzip = |bytes: &[u8]| {
+        let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        encoder.write_all(bytes).unwrap();
+        encoder.finish().unwrap()
+    };
+
+    // Enough lines for detection, to which NUL bytes would look binary.
+    let line = |number| format!("INFO load{{n={number}}}: close time.busy=1ms time.idle=0ns\n");
+    let log = String::from_iter((0..2_000).map(line));
+    for (start, padding) in [(&*log, "\n"), (&log, "# filler\n"), (&log, "\0"), ("", "\0")] {
+        let packed =
+            [gzip(start.as_bytes()), gzip(padding.repeat(1 << 20).as_bytes()).repeat(1_024)]
+                .concat();
+        let error = match stream_with(&packed[..], ReadOptions::default()) {
+            Ok(mut stream) => {
+                let error = stream.find_map(Result::err).unwrap();
+                assert!(stream.bytes_read() < 1 << 20);
+                error
+            }
+            Err(error) => error,
+        };
+        assert!(error.to_string().contains("64 MiB of blank or repeated bytes"), "{error}");
+    }
+}
+
 /// An input that cannot be read beyond its bytes.
 struct FailingReader<'a>(&'a [u8]);
 

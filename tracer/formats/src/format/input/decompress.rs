@@ -10,6 +10,8 @@ use flate2::bufread::MultiGzDecoder;
 use ruzstd::decoding::BlockDecodingStrategy;
 use ruzstd::decoding::FrameDecoder;
 
+use super::padding::PaddingLimit;
+
 /// Maximum zstd window size in bytes, which the decoder must buffer. `zstd --long` needs this much.
 const MAX_ZSTD_WINDOW_BYTES: u64 = 128 << 20;
 const GZIP: [u8; 2] = [0x1f, 0x8b];
@@ -65,8 +67,8 @@ type Whole<R> = Chain<Cursor<Vec<u8>>, R>;
 /// An input that is transparently decompressed.
 pub(crate) enum Decompressed<R> {
     Plain(Whole<R>),
-    Gzip(Box<MultiGzDecoder<Whole<R>>>),
-    Zstd(Box<ZstdFrames<Whole<R>>>),
+    Gzip(Box<PaddingLimit<MultiGzDecoder<Whole<R>>>>),
+    Zstd(Box<PaddingLimit<ZstdFrames<Whole<R>>>>),
 }
 
 impl<R: BufRead> Decompressed<R> {
@@ -78,9 +80,15 @@ impl<R: BufRead> Decompressed<R> {
 
         let whole = Cursor::new(prefix).chain(input);
         Ok(match compression {
-            Some(Compression::Gzip) => Decompressed::Gzip(Box::new(MultiGzDecoder::new(whole))),
-            Some(Compression::Zstd) => Decompressed::Zstd(Box::new(ZstdFrames::new(whole, false))),
-            None if has_lengths => Decompressed::Zstd(Box::new(ZstdFrames::new(whole, true))),
+            Some(Compression::Gzip) => {
+                Decompressed::Gzip(Box::new(PaddingLimit::new(MultiGzDecoder::new(whole))))
+            }
+            Some(Compression::Zstd) => {
+                Decompressed::Zstd(Box::new(PaddingLimit::new(ZstdFrames::new(whole, false))))
+            }
+            None if has_lengths => {
+                Decompressed::Zstd(Box::new(PaddingLimit::new(ZstdFrames::new(whole, true))))
+            }
             None => Decompressed::Plain(whole),
         })
     }

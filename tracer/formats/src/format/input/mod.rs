@@ -3,6 +3,7 @@
 pub mod archive;
 pub(super) mod decompress;
 pub(super) mod free_memory;
+mod padding;
 pub(super) mod tar;
 pub mod text;
 pub(super) mod window;
