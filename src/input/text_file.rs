@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use encoding_rs::{UTF_16BE, UTF_16LE, mem};
-use raftlens_tracer::internal::format::Notice;
 use raftlens_tracer::internal::format::input::text::{TextDecoder, has_byte_order_mark};
 use raftlens_tracer::internal::model::text::with_line_feeds;
 use raftlens_viz::internal::declares_latin1;
@@ -60,14 +59,14 @@ pub(crate) fn decode(bytes: &[u8], path: &Path) -> (String, TextFormat) {
         (text, Charset::Utf16Le)
     } else if encoding == UTF_16BE {
         (text, Charset::Utf16Be)
-    } else if decoder.has_replaced && !has_byte_order_mark && declares_latin1(bytes) {
+    } else if decoder.faults.has_replaced && !has_byte_order_mark && declares_latin1(bytes) {
         (mem::decode_latin1(bytes).into_owned(), Charset::Latin1)
     } else {
         (text, Charset::Utf8)
     };
 
-    if decoder.has_replaced && charset != Charset::Latin1 {
-        note!("{}: {}", path.display(), Notice::NotUtf8 { member: None });
+    if let Some(notice) = decoder.faults.notice(None).filter(|_| charset != Charset::Latin1) {
+        note!("{}: {notice}", path.display());
     }
 
     let lines = with_line_feeds(text.clone());

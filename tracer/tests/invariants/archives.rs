@@ -7,7 +7,7 @@ use flate2::write::DeflateEncoder;
 use flate2::{Compression, Crc};
 use proptest::prelude::*;
 use raftlens_logs::readers::name_file;
-use raftlens_tracer::format::ReadOptions;
+use raftlens_tracer::format::{ReadOptions, Warning};
 use raftlens_tracer::internal::format::{self, Notice};
 use raftlens_tracer::model::{Value, find};
 use rand::SeedableRng as _;
@@ -119,8 +119,12 @@ fn read(bytes: &[u8]) -> (usize, String) {
         let streamed: usize = stream.by_ref().map(|batch| batch.unwrap().spans.len()).sum();
         assert_eq!((streamed, &stream.notices()), (report.traces.spans.len(), &notices));
     }
-    let messages =
-        notices.iter().map(Notice::to_string).chain(report.error.map(|error| error.to_string()));
+    let damage = report.warnings.iter().filter(|it| matches!(it, Warning::DamagedFile(_)));
+    let messages = notices
+        .iter()
+        .map(Notice::to_string)
+        .chain(damage.map(Warning::to_string))
+        .chain(report.error.map(|error| error.to_string()));
     let correct = report.traces.spans.iter().filter(|span| span.duration_ns() == 5_000_000);
     (correct.count(), messages.collect::<Vec<_>>().join("\n"))
 }
@@ -178,6 +182,16 @@ fn a_member_that_cannot_be_read_is_named() {
 }
 
 #[test]
+fn members_that_share_a_name_are_all_read() {
+    let member =
+        |index| Member { name: "a".into(), content: content(index, 0), ..Member::default() };
+    assert_eq!(read(&zip(&[0, 1, 2].map(member))), (3 * SPANS_PER_MEMBER, String::new()));
+
+    let appended = [0, 1].map(|index| tar(&[("a", &content(index, 0))])).concat();
+    assert_eq!(read(&appended), (2 * SPANS_PER_MEMBER, String::new()));
+}
+
+#[test]
 fn a_tar_archive_has_the_limits_of_a_zip_archive() {
     let (first, second) = (content(0, 0), content(1, 2));
     let long_path = format!("{}b.csv", "directory/".repeat(20));
@@ -186,7 +200,7 @@ fn a_tar_archive_has_the_limits_of_a_zip_archive() {
 
     let (spans, messages) = read(&whole[..whole.len() - 2_000]);
     assert_eq!(spans, SPANS_PER_MEMBER);
-    expect!["the archive is truncated or its directory is damaged: any members after a.jsonl are missing; copy the file again"].assert_eq(&messages);
+    expect!["the archive is truncated or its directory is damaged: any members after a.jsonl are missing; copy the file again; the rest of that file is skipped"].assert_eq(&messages);
 
     let (spans, messages) = read(&tar(&[("inner.tar.gz", &gzip(&whole)), ("a.jsonl", &first)]));
     assert!(spans == SPANS_PER_MEMBER && messages.contains("nested"), "{messages}");

@@ -155,14 +155,45 @@ fn a_column_without_evidence_is_reported() {
 }
 
 #[test]
-fn a_time_zone_is_applied_or_reported() {
-    let read = |zone: &str| {
-        let start = format!("2025-06-01 09:30:00 {zone}");
-        read_text(&write(Layout::Separated(','), &rows(&[(&start, "5")]), "\n"))
-    };
-    assert_eq!(read("ACST"), (vec![(JUNE_NS, 5_000_000)], vec![]));
-    for zone in ["IST", "CST", "Asia/Kolkata", "XYZT"] {
-        assert_eq!(read(zone).1, [Notice::UnknownZone { spans: 1, zone: zone.to_owned() }]);
+fn a_time_zone_is_applied() {
+    for start in ["2025-06-01 09:30:00 ACST", "2025-06-01 05:30:00 Asia/Kolkata"] {
+        let table = write(Layout::Separated(','), &rows(&[(start, "5")]), "\n");
+        assert_eq!(read_text(&table), (vec![(JUNE_NS, 5_000_000)], vec![]));
+    }
+}
+
+#[test]
+fn a_time_that_cannot_be_parsed_whole_is_named() {
+    const VALID: (&str, &str) = ("2025-06-01 00:00:00", "5");
+    for (row, unreadable, advice) in [
+        (("2025-06-01 09:30:00 IST", "5"), 0, "an offset"),
+        (("25-06-01 00:00:00", "5"), 0, "four digits"),
+        (("2025-02-31 00:00:00", "5"), 0, "that exists"),
+        ((VALID.0, "250\u{c2}\u{b5}s"), 1, "UTF-8"),
+    ] {
+        let unreadable = [row.0, row.1][unreadable];
+        for layout in [Layout::Separated(','), Layout::JsonLines] {
+            let (times, notices) = read_text(&write(layout, &rows(&[VALID, row]), "\n"));
+            assert_eq!(times, [(JUNE_NS, 5_000_000)]);
+            assert_eq!(notices[0], Notice::UnreadableTime(unreadable.to_owned()));
+        }
+
+        let alone = write(Layout::Separated(','), &rows(&[row]), "\n");
+        let error = format::read(alone.as_bytes()).unwrap_err().to_string();
+        assert!(error.contains(unreadable) && error.contains(advice), "{error}");
+    }
+}
+
+#[test]
+fn an_unreadable_end_is_not_an_open_span_and_no_other_cell_is_quoted() {
+    let table = "trace_id,span_id,name,start,end,password\n\
+                 0a,0b,lend,2025-06-01 00:00:00,2025-06-01 00:00:01 IST,opensesame\n";
+    let error = format::read(table.as_bytes()).unwrap_err().to_string();
+    assert!(error.contains("IST") && !error.contains("opensesame"), "{error}");
+
+    for text in ["user,password\nann,opensesame\n", "db://app:opensesame-and-more@host\n"] {
+        let error = format::read(text.as_bytes()).unwrap_err().to_string();
+        assert!(error.contains("begins with") && !error.contains("opens"), "{error}");
     }
 }
 

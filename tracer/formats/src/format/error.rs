@@ -7,6 +7,9 @@ use raftlens_model::internal::fault::{Fault, FaultKind};
 use super::file_format::Format;
 use super::input::decompress::Compression;
 use super::input::window::Position;
+use super::notice::MIXED_ENCODINGS;
+use super::notice_collector::abbreviate;
+use super::time::advice_for;
 
 /// An error that prevented reading a trace file, or reading it to the end.
 #[derive(Debug, thiserror::Error)]
@@ -175,6 +178,9 @@ fn size(bytes: u64) -> String {
 /// The dialect of a `tracing` log that has no close events.
 pub const UNCLOSED_SPANS: &str = "a log of tracing-subscriber without ended spans";
 
+/// The dialect of an archive inside an archive.
+pub(super) const NESTED_ARCHIVE: &str = "a nested archive";
+
 /// The dialect of `kubectl get -o json`.
 pub(super) const RESOURCES: &str = "a list of Kubernetes resources";
 /// The dialect of a bundle or an export whose programs are all unknown.
@@ -205,6 +211,15 @@ impl FormatError {
                     ..
                 }
         )
+    }
+
+    /// Whether the input has or may have spans that could not be read.
+    #[doc(hidden)]
+    pub fn is_loss(&self) -> bool {
+        match self {
+            FormatError::Unsupported { dialect, .. } => *dialect == NESTED_ARCHIVE,
+            error => !error.is_unrelated(),
+        }
     }
 
     /// Returns the number of complete spans before the error.
@@ -240,6 +255,34 @@ impl FormatError {
             | FormatError::LineTooLong { whole_spans, .. } => *whole_spans = count,
         }
         self
+    }
+
+    /// Returns the error for a text whose encoding changes, and of which nothing could be read.
+    pub(super) fn mixed_encodings() -> Self {
+        FormatError::Io(io::Error::new(io::ErrorKind::InvalidData, MIXED_ENCODINGS))
+    }
+
+    /// Names the cause of a parser's error in a text whose encoding changes.
+    pub(super) fn in_mixed_encodings(self) -> Self {
+        match self {
+            FormatError::Cut { format, position, whole_spans }
+            | FormatError::Syntax { format, position, whole_spans, .. }
+            | FormatError::Invalid { format, position, whole_spans, .. } => {
+                let reason = MIXED_ENCODINGS.to_owned();
+                FormatError::Syntax { format, position, whole_spans, reason }
+            }
+            error => error,
+        }
+    }
+
+    /// Returns the error for a duration with an unknown unit.
+    pub(super) fn garbled_duration(duration: &str) -> Self {
+        let reason = format!(
+            "the duration {:?} has an unknown unit; {}",
+            abbreviate(duration),
+            advice_for(duration)
+        );
+        FormatError::Io(io::Error::new(io::ErrorKind::InvalidData, reason))
     }
 
     /// Converts a parser fault to an error with its position in the input.

@@ -3,6 +3,30 @@
 use std::fmt;
 
 use crate::format::files::Overlap;
+use crate::format::time::advice_for;
+
+/// The likely cause of text whose encoding changes, and the remedy.
+pub(crate) const MIXED_ENCODINGS: &str = "it seems to mix the encodings UTF-8 and UTF-16, as after \
+    `>>` in Windows PowerShell; save each part as UTF-8";
+
+/// What went wrong when a text was decoded.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct TextFaults {
+    /// Whether invalid bytes were replaced.
+    pub has_replaced: bool,
+    /// Whether UTF-8 has a part in UTF-16, or the reverse. Both decode without an error, to nonsense.
+    pub is_mixed: bool,
+}
+
+impl TextFaults {
+    /// Returns the notice for a file, which may be a `member` of an archive.
+    pub fn notice(self, member: Option<String>) -> Option<Notice> {
+        if self.is_mixed {
+            return Some(Notice::MixedEncodings { member });
+        }
+        self.has_replaced.then_some(Notice::NotUtf8 { member })
+    }
+}
 
 /// Data that a reader skipped, or an assumption that it made. Anomalies in the returned spans are a
 /// [`Warning`](super::builder::report::Warning) instead.
@@ -37,6 +61,11 @@ pub enum Notice {
     /// Bytes that are invalid in the encoding of the text; replaced by U+FFFD.
     NotUtf8 {
         /// The file that has them, if it is in an archive.
+        member: Option<String>,
+    },
+    /// Text of which a part is in another encoding; that part is not understood.
+    MixedEncodings {
+        /// The file that has it, if it is in an archive.
         member: Option<String>,
     },
     /// Spans with a duration but no timestamp. They are laid out sequentially, or start with their
@@ -76,26 +105,19 @@ pub enum Notice {
         /// The suspected meaning, such as `a failure`.
         meaning: &'static str,
     },
-    /// A member of an archive that was skipped, or read only up to an error.
-    SkippedMember {
+    /// A member of an archive in a format that is known, but not read; skipped.
+    UnsupportedMember {
         /// Its path in the archive.
         name: String,
         /// The reason why it was skipped.
         reason: String,
     },
-    /// The number of skipped members beyond those that are named.
-    MoreSkippedMembers(usize),
     /// Members of an archive that are neither traces nor logs; skipped.
     OtherMembers {
         /// Number of skipped members.
         count: usize,
         /// The first few paths.
         names: Vec<String>,
-    },
-    /// An archive that is truncated or lacks a valid directory; members may be missing.
-    TruncatedArchive {
-        /// The last member that was found.
-        last_member: Option<String>,
     },
     /// Logs in one archive that have records in common.
     OverlappingLogs(Overlap),
@@ -114,13 +136,8 @@ pub enum Notice {
         /// The interpretation that was used: `with the day first`.
         reading: &'static str,
     },
-    /// Spans with a time zone that is unknown or has several meanings; read as UTC.
-    UnknownZone {
-        /// Number of affected spans.
-        spans: usize,
-        /// The time zone name.
-        zone: String,
-    },
+    /// The first time or duration that could not be parsed; the spans with such values are skipped.
+    UnreadableTime(String),
     /// The number of long spans of which only the start or only the end has a time zone.
     MixedZones(usize),
     /// The mapping that inference chose, as TOML. It follows [`Notice::Inferred`],
@@ -183,6 +200,11 @@ impl fmt::Display for Notice {
                 "{} has bytes that are not UTF-8, shown as \u{fffd}; save it as UTF-8",
                 member.as_deref().unwrap_or("the file")
             ),
+            Notice::MixedEncodings { member } => write!(
+                f,
+                "a part of {} was not read: {MIXED_ENCODINGS}",
+                member.as_deref().unwrap_or("the file")
+            ),
             Notice::WithoutStart(count) => write!(
                 f,
                 "{} without a start; assumed to start with their parent or first child, or else \
@@ -238,11 +260,8 @@ impl fmt::Display for Notice {
                 "{} with `{field}`, which may be {meaning} and was not understood",
                 spans(count)
             ),
-            Notice::SkippedMember { name, reason } => {
-                write!(f, "archive member {name} was not read, or not to its end: {reason}")
-            }
-            Notice::MoreSkippedMembers(count) => {
-                write!(f, "{count} more archive members were not read, or not to their end")
+            Notice::UnsupportedMember { name, reason } => {
+                write!(f, "archive member {name} was skipped: {reason}")
             }
             Notice::OtherMembers { count, names } => write!(
                 f,
@@ -251,14 +270,6 @@ impl fmt::Display for Notice {
                 names.join(", "),
                 if *count > names.len() { ", ..." } else { "" }
             ),
-            Notice::TruncatedArchive { last_member } => {
-                f.write_str("the archive is truncated or its directory is damaged: ")?;
-                match last_member {
-                    Some(name) => write!(f, "any members after {name} are missing")?,
-                    None => f.write_str("no member could be recovered")?,
-                }
-                f.write_str("; copy the file again")
-            }
             Notice::OverlappingLogs(overlap) => overlap.fmt(f),
             Notice::WrappedRecords(count) => write!(
                 f,
@@ -273,7 +284,8 @@ impl fmt::Display for Notice {
             ),
             Notice::SkippedRecords(count) => write!(
                 f,
-                "skipped {count} log {} without a readable time or duration, or longer than 4 MB",
+                "skipped {count} log {} without a readable time or duration, or longer than 4 MB; \
+                 if µs is garbled there, save the log as UTF-8",
                 if *count == 1 { "record" } else { "records" }
             ),
             Notice::AmbiguousColumn { column, example, reading } => write!(
@@ -281,11 +293,10 @@ impl fmt::Display for Notice {
                 "the format of `{column}` is ambiguous: values such as {example:?} were read \
                  {reading}; if that is wrong, export numbers as 1255.5 and dates as 2026-12-31"
             ),
-            Notice::UnknownZone { spans: count, zone } => write!(
+            Notice::UnreadableTime(example) => write!(
                 f,
-                "{} with the unknown or ambiguous time zone `{zone}`, read as UTC; write an offset \
-                 such as +10:00",
-                spans(count)
+                "skipped the spans with a time or duration such as {example:?}; {}",
+                advice_for(example)
             ),
             Notice::MixedZones(count) => write!(
                 f,

@@ -95,7 +95,12 @@ pub struct Notices {
     /// Log lines with incomplete syntax, and lines of the width at which the log was cut. Many are both.
     incomplete_lines: usize,
     pub(crate) full_width_lines: usize,
-    skipped_members: usize,
+    /// What is lost of an archive, for its first members, and the number of all such losses.
+    archive_faults: Vec<String>,
+    archive_fault_count: usize,
+    unsupported_members: usize,
+    /// A duration with an unknown unit, for which the input is refused.
+    pub(crate) garbled_duration: Option<String>,
     /// Notices that are more than a count.
     detailed: Vec<Notice>,
     inferred: usize,
@@ -172,10 +177,31 @@ impl Notices {
 
     /// Reports a member of an archive that was not read to its end.
     pub(crate) fn skip_member(&mut self, name: &str, reason: &str) {
-        self.skipped_members += 1;
-        if self.skipped_members <= MAX_NAMED_MEMBERS {
-            self.add(Notice::SkippedMember { name: name.to_owned(), reason: reason.to_owned() });
+        self.archive_fault(format!("archive member {name}: {reason}"));
+    }
+
+    /// Reports that data of an archive is lost.
+    pub(crate) fn archive_fault(&mut self, fault: String) {
+        self.archive_fault_count += 1;
+        if self.archive_faults.len() < MAX_NAMED_MEMBERS {
+            self.archive_faults.push(fault);
         }
+    }
+
+    /// Describes each loss in an archive.
+    pub(crate) fn archive_faults(&self) -> Vec<String> {
+        let unnamed = self.archive_fault_count - self.archive_faults.len();
+        let more = (unnamed > 0).then(|| format!("{unnamed} more archive members cannot be read"));
+        self.archive_faults.iter().cloned().chain(more).collect()
+    }
+
+    /// Reports a member of an archive whose format is not supported, such as a profile.
+    pub(crate) fn unsupported_member(&mut self, name: &str, reason: &str) {
+        self.unsupported_members += 1;
+        if self.unsupported_members > MAX_NAMED_MEMBERS {
+            return self.other_member(name);
+        }
+        self.add(Notice::UnsupportedMember { name: name.to_owned(), reason: reason.to_owned() });
     }
 
     /// Reports a member of an archive that has no known format.
@@ -190,12 +216,11 @@ impl Notices {
         self.add(Notice::OtherMembers { count: 1, names: vec![name.to_owned()] });
     }
 
-    /// Returns the text of the first notice about damage in an archive.
+    /// Returns why the first member of an archive that has a known format was not read.
     pub(crate) fn first_archive_fault(&self) -> Option<String> {
-        let is_fault = |notice: &&Notice| {
-            matches!(notice, Notice::SkippedMember { .. } | Notice::TruncatedArchive { .. })
-        };
-        self.detailed.iter().find(is_fault).map(Notice::to_string)
+        let is_unsupported = |notice: &&Notice| matches!(notice, Notice::UnsupportedMember { .. });
+        let unsupported = self.detailed.iter().find(is_unsupported).map(Notice::to_string);
+        self.archive_faults.first().cloned().or(unsupported)
     }
 
     /// Reports a column with an ambiguous format, once for each way in which it was read.
@@ -213,19 +238,11 @@ impl Notices {
         }
     }
 
-    /// Counts a span with an unknown time zone. Beyond a few names, it counts for the last one.
-    pub fn unknown_zone(&mut self, name: &str) {
-        let (name, mut zones) = (abbreviate(name), 0);
-        for notice in &mut self.detailed {
-            if let Notice::UnknownZone { spans, zone } = notice {
-                zones += 1;
-                if *zone == name || zones == MAX_FIELDS {
-                    *spans += 1;
-                    return;
-                }
-            }
+    /// Reports a time or duration that could not be parsed, if it is the first.
+    pub fn unreadable_time(&mut self, text: &str) {
+        if !self.detailed.iter().any(|notice| matches!(notice, Notice::UnreadableTime(_))) {
+            self.add(Notice::UnreadableTime(abbreviate(text)));
         }
-        self.add(Notice::UnknownZone { spans: 1, zone: name });
     }
 
     fn count(&mut self, field: &str, meaning: Meaning, is_used: bool) {
@@ -261,7 +278,6 @@ impl Notices {
             (self.incomplete_lines.max(self.full_width_lines), Notice::TruncatedLines),
             (self.wrapped_records, Notice::WrappedRecords),
             (self.skipped_records, Notice::SkippedRecords),
-            (self.skipped_members.saturating_sub(MAX_NAMED_MEMBERS), Notice::MoreSkippedMembers),
         ];
         let counted = all.into_iter().filter(|(count, _)| *count > 0);
         let fields = self.fields.iter().map(|reported| {

@@ -345,3 +345,49 @@ fn a_field_of_several_lines_is_part_of_its_event() {
     assert_eq!(names, ["check", "check", "solve"]);
     assert_eq!(parents(&log), [Some(1), Some(2), None]);
 }
+
+#[test]
+fn a_log_with_a_garbled_micro_sign_is_refused_with_the_cause() {
+    let json = close(0, 1, "job", "").replace("0.00ns", "250µs");
+    for log in [
+        "INFO job:load: close time.busy=250µs time.idle=9ms\nINFO job: close time.busy=1ms time.idle=9ms\n",
+        "INFO job: close time.busy=1ms time.idle=250µs\n",
+        "  INFO app: close, time.busy: 250µs, time.idle: 9ms\n    in app::job\n",
+        "INFO     job [ 250µs | 100.00% ]\n",
+        &json,
+    ] {
+        assert!(!spans(log).is_empty());
+        for garbled in ["┬╡", "Âµ", "\u{fffd}", "??"] {
+            let error = read(log.replace('µ', garbled).as_bytes()).unwrap_err().to_string();
+            assert!(error.contains("wrong encoding"), "{log}: {error}");
+        }
+    }
+}
+
+#[test]
+fn a_part_in_another_encoding_is_reported() {
+    let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+    let text = "2026-04-02T08:00:00.500000Z  INFO job: close time.busy=1ms time.idle=9ms\n";
+
+    for log in [text, &close(0, 1, "job", "")] {
+        let marked = utf16(&format!("\u{feff}{log}"));
+        for mixed in [[log.as_bytes(), &utf16(log)].concat(), [&marked, log.as_bytes()].concat()] {
+            let (report, notices) = read_with_notices(&mixed[..], ReadOptions::default());
+            match report.error {
+                Some(error) => assert!(error.to_string().contains("UTF-8 and UTF-16"), "{error}"),
+                None => assert!(notices.contains(&Notice::MixedEncodings { member: None })),
+            }
+        }
+    }
+}
+
+#[test]
+fn joined_logs_keep_their_times_after_a_byte_order_mark() {
+    let log = |second: u32| {
+        format!(
+            "\u{feff}2026-04-02T08:00:0{second}.500000Z  INFO job: close time.busy=1ms time.idle=9ms\n"
+        )
+    };
+    let spans = spans(&(log(1) + &log(2)));
+    assert_eq!(spans[1].start_ns - spans[0].start_ns, 1_000_000_000);
+}

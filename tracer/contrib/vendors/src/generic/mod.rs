@@ -23,6 +23,7 @@ mod span_times;
 mod status;
 mod translate;
 mod undated;
+pub(crate) mod unreadable_times;
 mod unrecognized;
 mod wrapped;
 mod zones;

@@ -30,6 +30,7 @@ use super::span_times::{Extent, Times, field_of_time, may_be_end, relative_times
 use super::status::status;
 use super::translate::translate;
 use super::undated::{Undated, undated_times};
+use super::unreadable_times::unreadable_time;
 use super::unrecognized::report_unrecognized;
 use super::wrapped::unwrapped;
 use super::zones::report_zones;
@@ -194,7 +195,15 @@ pub(super) fn span(
         .filter(|_| times.is_some() || has_span_references(&record));
     let of_own_clock =
         || own.map(|_| Times { start_ns: 0, duration: Extent::Known(0), since: None });
-    let (times, undated) = match times.or_else(of_own_clock) {
+    let times = times.or_else(of_own_clock);
+    if times.is_none()
+        && (has_generated_id || record.has_span_id())
+        && let Some(text) = unreadable_time(&record)
+    {
+        builder.notices.unreadable_time(text);
+    }
+
+    let (times, undated) = match times {
         Some(times) => (times, None),
         None if has_generated_id
             || is_step

@@ -14,6 +14,7 @@ use raftlens_model::{SpanId, Value};
 
 use super::durations::{UNITLESS, duration, parse_duration};
 use super::span::Enclosing;
+use super::unreadable_times::{unreadable_end, unreadable_start};
 use super::zones::exact_timestamp;
 use crate::dialects::{self, DialectVendors, Rank};
 use crate::mapping::resolve::TRACE_OFFSET;
@@ -168,7 +169,8 @@ pub(super) fn times(record: &Record<'_>, enclosing: &Enclosing) -> Option<Times>
     let hinted = |field, rank| vendors.hint((field, rank), record, parse_timestamp);
     // The steps of an object do not all start with it.
     let inherited = enclosing.start.filter(|_| !enclosing.is_part && enclosing.parent_id.is_none());
-    let start = hinted(Field::Start, Rank::Preferred).or_else(|| start(record)).or(inherited);
+    let start = hinted(Field::Start, Rank::Preferred).or_else(|| start(record));
+    let start = start.or_else(|| inherited.filter(|_| unreadable_start(record).is_none()));
     let end = hinted(Field::End, Rank::Preferred).or_else(|| named(record, END));
     // An end and a duration give a better start than a fallback does.
     let fallback = || end.is_none().then(|| hinted(Field::Start, Rank::Fallback))?;
@@ -187,7 +189,12 @@ pub(super) fn times(record: &Record<'_>, enclosing: &Enclosing) -> Option<Times>
         None => match duration(record, enclosing, (start_ns, start_unit)) {
             Some(duration) => duration,
             // A log line also has ids and one timestamp, but does not call it a start.
-            None if begins(record) && !has_duration_field(record) => Extent::Open,
+            None if begins(record)
+                && !has_duration_field(record)
+                && unreadable_end(record).is_none() =>
+            {
+                Extent::Open
+            }
             None => return None,
         },
     };

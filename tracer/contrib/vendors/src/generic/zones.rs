@@ -1,10 +1,10 @@
-//! Dates without a known time zone: prefers an exact field beside them, and reports what remains.
+//! Dates without a time zone: prefers an exact field beside them, and reports what remains.
 
 use raftlens_formats::internal::format::fields::names::{END, START, names_time};
 use raftlens_formats::internal::format::fields::record::{Record, RecordField};
 use raftlens_formats::internal::format::notice_collector::Notices;
 use raftlens_formats::internal::format::parse::scalars::number;
-use raftlens_formats::internal::format::time::dates::{Zone, date_and_zone};
+use raftlens_formats::internal::format::time::dates::parse_date;
 use raftlens_formats::internal::format::time::values::timestamp;
 use raftlens_formats::internal::format::time::{FIRST_NS, LAST_NS};
 use raftlens_model::{Span, Value};
@@ -15,7 +15,7 @@ use super::span_times::Timestamp;
 const QUARTER_NS: u64 = 900_000_000_000;
 const MAX_OFFSET_NS: u64 = 57 * QUARTER_NS;
 
-/// Returns the moment in another field of `names` if `chosen` is a date without a known zone and that
+/// Returns the moment in another field of `names` if `chosen` is a date without a zone and that
 /// field is an epoch timestamp or has a zone.
 pub(super) fn exact_timestamp(
     record: &Record<'_>,
@@ -40,7 +40,7 @@ pub(super) fn exact_timestamp(
     // The cheap tests come first, since most records have no second time.
     let others = others.filter(|field| !field.path.ends_with("id")).filter(may_be_time);
     others.filter(|field| names_time(&field.path, names)).find_map(|field| {
-        let (local_ns, _) = unzoned_date(chosen.value)?;
+        let local_ns = unzoned_date(chosen.value)?;
         let is_exact = number(field.value).is_some() || unzoned_date(field.value).is_none();
         let (exact_ns, unit) = timestamp(field.value).filter(|_| is_exact)?;
         let offset_ns = exact_ns.abs_diff(local_ns);
@@ -57,58 +57,27 @@ pub(super) fn exact_timestamp(
     })
 }
 
-/// Reports a start or end of `span` that was read as UTC although it may be in another zone.
+/// Reports a `span` of which only the start or only the end has a zone, if that may distort it.
 pub(super) fn report_zones(record: &Record<'_>, span: &Span, notices: &mut Notices) {
-    let may_be_shifted = span.end_ns.abs_diff(span.start_ns) >= QUARTER_NS / 2;
-    let (mut unknown, mut unzoned) = (None, [false; 2]);
-    for field in record.fields() {
-        // A zone name has letters after the time of day.
-        let has_name = |text: &str| {
-            let rest = memchr::memrchr(b':', text.as_bytes()).map_or("", |colon| &text[colon..]);
-            rest.bytes().any(|byte| byte.is_ascii_alphabetic() && byte != b'Z')
-        };
-        let is_candidate = |text: &str| text.len() <= 64 && (may_be_shifted || has_name(text));
-        if !field.value.as_str().is_some_and(is_candidate) {
-            continue;
-        }
-        let Some((ns, zone)) = unzoned_date(field.value) else { continue };
-        let sides = [(span.start_ns, START), (span.end_ns, END)];
-        for (is_unzoned, (side_ns, names)) in unzoned.iter_mut().zip(sides) {
-            if ns == side_ns && names_time(&field.path, names) {
-                *is_unzoned = true;
-                unknown = unknown.or(zone);
-            }
-        }
+    if span.end_ns.abs_diff(span.start_ns) < QUARTER_NS / 2 {
+        return;
     }
-    let has_end = || {
-        record
-            .fields()
-            .iter()
-            .any(|field| names_time(&field.path, END) && timestamp(field.value).is_some())
+
+    let is_unzoned = |side_ns: u64, names: &[&str]| {
+        let mut fields = record.fields().iter().filter(|field| names_time(&field.path, names));
+        fields.any(|field| unzoned_date(field.value) == Some(side_ns))
     };
-    let has_start = || {
-        record
-            .fields()
-            .iter()
-            .any(|field| names_time(&field.path, START) && timestamp(field.value).is_some())
+    let has = |names: &[&str]| {
+        let mut fields = record.fields().iter().filter(|field| names_time(&field.path, names));
+        fields.any(|field| timestamp(field.value).is_some())
     };
-    match unknown {
-        Some(zone) => notices.unknown_zone(zone),
-        None if may_be_shifted && unzoned[0] != unzoned[1] && has_start() && has_end() => {
-            notices.mixed_zones += 1;
-        }
-        None => {}
+    if is_unzoned(span.start_ns, START) != is_unzoned(span.end_ns, END) && has(START) && has(END) {
+        notices.mixed_zones += 1;
     }
 }
 
-/// Returns a date without a known zone, read as UTC, and the name of its zone if it has one.
-fn unzoned_date(value: &Value) -> Option<(u64, Option<&str>)> {
+/// Returns a date without a zone, read as UTC.
+fn unzoned_date(value: &Value) -> Option<u64> {
     let text = value.as_str().filter(|text| !text.ends_with('Z'))?;
-    let (ns, zone) = date_and_zone(text)?;
-    let name = match zone {
-        Zone::Offset(_) => return None,
-        Zone::Unknown(name) => Some(name),
-        Zone::Missing => None,
-    };
-    Some((u64::try_from(ns).ok()?, name))
+    u64::try_from(parse_date(text).filter(|date| !date.has_zone)?.ns).ok()
 }

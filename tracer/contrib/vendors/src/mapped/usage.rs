@@ -6,6 +6,7 @@ use raftlens_formats::internal::format::notice::Notice;
 use raftlens_formats::internal::format::notice_collector::{Notices, abbreviate};
 use raftlens_formats::internal::format::parse::scalars::number;
 use raftlens_formats::internal::format::time::values::timestamp;
+use raftlens_model::redact::Redaction;
 use raftlens_model::{Attribute, Value};
 
 use super::rows::Rows;
@@ -169,7 +170,7 @@ fn describe(value: &Value) -> String {
             format!("an object with the keys {}", keys.collect::<Vec<_>>().join(", "))
         }
         Value::Array(_) => "an array".to_owned(),
-        Value::Str(text) => print::quote(&abbreviate(text)),
+        Value::Str(text) => print::quote(&abbreviate(&Redaction::SECRETS.text(text))),
         _ => "a value of another type".to_owned(),
     }
 }

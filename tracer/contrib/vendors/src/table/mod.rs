@@ -9,15 +9,18 @@ mod type_row;
 
 use raftlens_formats::internal::delimited::{SEPARATORS, row};
 use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::notice_collector::Meaning;
+use raftlens_formats::internal::format::fields::record::Record;
+use raftlens_formats::internal::format::notice_collector::{Meaning, abbreviate};
 use raftlens_formats::internal::format::parse::chunk::Chunk;
 use raftlens_formats::internal::format::parse::interner::Interner;
 use raftlens_formats::internal::format::parse::loose::LenientParser;
 use raftlens_formats::internal::format::probe::prefix::InputPrefix;
 use raftlens_formats::internal::format::reader::Reader;
+use raftlens_formats::internal::format::time::advice_for;
 use raftlens_model::internal::fault::{Fault, Parsed};
 use raftlens_model::{Attribute, Value};
 
+use super::generic::unreadable_times::unreadable_time;
 use super::generic::{
     ColumnFormats, Lookahead, add_request, add_span, can_be_requests, can_be_spans, can_hold_spans,
     must_be_exact, names_id, take_line, without_prefix,
@@ -28,8 +31,6 @@ use type_row::{are_types, with_units};
 const MAX_LINES_ABOVE: usize = 10;
 /// Maximum bytes of non-span rows before the first span; exports may also contain log records.
 const MAX_INVALID_BYTES: usize = 16 << 20;
-/// Maximum number of characters of a row in an error message.
-const MAX_SHOWN: usize = 200;
 
 /// Returns whether the input has a header with span columns.
 pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
@@ -288,16 +289,20 @@ impl Table {
             }
             return Ok(true);
         }
-        let cells: Vec<String> = entries.iter().map(|entry| format!("{:?}", entry.value)).collect();
-        let strings = entries.iter().filter_map(|entry| entry.value.as_str());
-        let shown =
-            if strings.clone().count() > 0 { strings.collect::<Vec<_>>() } else { Vec::new() };
-        let shown = if shown.is_empty() { cells.join(" ") } else { shown.join(" ") };
-        let shown: String = shown.chars().take(MAX_SHOWN).collect();
-        Err(format!(
-            "the row {shown:?} has the columns of a span, and lacks a name, a start, or an end or \
-             duration that is understood; dates are read as 2026-12-31T23:59:59Z"
-        ))
+
+        // Any other cell may be a secret, so the message quotes only a time.
+        Err(match unreadable_time(&Record::new(entries)) {
+            Some(text) => {
+                format!(
+                    "the time or duration {:?} is not understood; {}",
+                    abbreviate(text),
+                    advice_for(text)
+                )
+            }
+            None => "the row has the columns of a span, and lacks a name, a start, or an end or \
+                     duration that is understood; dates are read as 2026-12-31T23:59:59Z"
+                .to_owned(),
+        })
     }
 }
 

@@ -54,13 +54,13 @@ fn spans_without_usable_times_are_rejected_with_advice() {
         (
             r#"[{"trace_id":"0a","span_id":"0b","name":"GET","start_time":"yesterday","duration_ms":5}]"#,
             expect![
-                "a list of spans whose times are missing or in an unknown format is not read; give each a start, and an end or a duration; dates are read as 2026-12-31T23:59:59Z"
+                "a list of spans whose times are missing or in an unknown format is not read; give each a start, and an end or a duration; write a date as 2026-12-31T23:59:59+01:00, and a duration as 5ms; if µs is garbled, save the file as UTF-8"
             ],
         ),
         (
             r#"[{"trace_id":"0a","span_id":"0b","name":"GET","start_time":1790000000000,"duration_ms":Infinity}]"#,
             expect![
-                "a list of spans whose times are missing or in an unknown format is not read; give each a start, and an end or a duration; dates are read as 2026-12-31T23:59:59Z"
+                "a list of spans whose times are missing or in an unknown format is not read; give each a start, and an end or a duration; write a date as 2026-12-31T23:59:59+01:00, and a duration as 5ms; if µs is garbled, save the file as UTF-8"
             ],
         ),
     ] {

@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use foldhash::fast::RandomState;
 
-use super::notice::Notice;
+use super::notice::{Notice, TextFaults};
 use super::notice_collector::Notices;
 pub use super::parse::interner::Interner;
 use raftlens_model::internal::fingerprint::Fingerprinter;
@@ -81,8 +81,8 @@ pub struct Builder {
     pub mapping: Option<AnyMapping>,
     /// The path of the input; empty if it is unknown.
     pub path: String,
-    /// Whether invalid bytes of the input have been replaced.
-    pub(crate) has_invalid_bytes: bool,
+    /// What went wrong when the input was decoded.
+    pub(crate) text_faults: TextFaults,
 }
 
 impl Builder {
@@ -145,7 +145,7 @@ impl Builder {
 
     /// Returns the notices about skipped data and assumptions.
     pub(crate) fn all_notices(&self) -> Vec<Notice> {
-        let encoding = self.has_invalid_bytes.then_some(Notice::NotUtf8 { member: None });
+        let encoding = self.text_faults.notice(None);
         self.notices.list().into_iter().chain(self.inferred_units()).chain(encoding).collect()
     }
 

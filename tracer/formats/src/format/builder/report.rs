@@ -42,7 +42,7 @@ impl ReadReport {
 /// A non-fatal anomaly in a trace file, with its number of occurrences.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Warning {
-    /// A file of a directory could be read only up to this error, which names it.
+    /// A file of a directory or an archive could be read only up to this error, which names it.
     DamagedFile(String),
     /// The file is well-formed and has no spans.
     NoSpans,
@@ -235,7 +235,10 @@ pub(crate) fn reader_warnings(builder: &Builder) -> Vec<Warning> {
         Warning::NeverEnded(builder.open_spans.never_ended),
     ];
     let counted = counted.into_iter().filter(|warning| warning.count() > 0);
-    counted.chain(builder.reader_warnings.iter().cloned()).collect()
+    counted
+        .chain(builder.reader_warnings.iter().cloned())
+        .chain(builder.notices.archive_faults().into_iter().map(Warning::DamagedFile))
+        .collect()
 }
 
 /// Returns the anomalies in a set, at most one entry per kind, as
@@ -274,6 +277,16 @@ pub fn anomalies(traces: &TraceSet) -> Vec<Warning> {
 }
 
 impl Warning {
+    /// Returns a copy that names the `file` if it is about damage, for a list of several files.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn in_file(&self, file: &str) -> Warning {
+        match self {
+            Warning::DamagedFile(error) => Warning::DamagedFile(format!("{file}: {error}")),
+            warning => warning.clone(),
+        }
+    }
+
     /// Returns the number of occurrences.
     pub fn count(&self) -> usize {
         match self {

@@ -1,5 +1,7 @@
 //! Formats that are recognized but unsupported, each with advice for the user.
 
+use raftlens_model::redact::Redaction;
+
 use super::PREFIX_BYTES;
 use crate::delimited::SEPARATORS;
 use crate::extensions::EXTENSIONS;
@@ -141,7 +143,8 @@ const UNSUPPORTED: &[Unsupported] = &[
     },
     Unsupported {
         dialect: UNTIMED,
-        advice: "give each a start, and an end or a duration; dates are read as 2026-12-31T23:59:59Z",
+        advice: "give each a start, and an end or a duration; write a date as \
+                 2026-12-31T23:59:59+01:00, and a duration as 5ms; if µs is garbled, save the file as UTF-8",
         recognizes: |input| {
             input.is_json()
                 && !input.is_open()
@@ -347,6 +350,10 @@ fn begins_list(text: &[u8]) -> bool {
 
 /// Describes the start of the input for an error message.
 fn found(input: &InputPrefix<'_>) -> String {
+    /// Enough to recognize a file, and enough for a URL with a long password.
+    const MAX_SHOWN_BYTES: usize = 24;
+    const MAX_LINE_BYTES: usize = 4_096;
+
     let keys: Vec<_> = input
         .keys
         .iter()
@@ -365,7 +372,13 @@ fn found(input: &InputPrefix<'_>) -> String {
             format!("a list of objects with the keys {}", keys.join(", "))
         }
         _ => {
-            let start = String::from_utf8_lossy(&input.bytes[..input.bytes.len().min(24)]);
+            // A secret is recognized only in its whole line, and the next line may be a row of a table.
+            let head = &input.bytes[..input.bytes.len().min(MAX_LINE_BYTES)];
+            let head = String::from_utf8_lossy(head);
+            let line =
+                Redaction::SECRETS.text(head.trim_start().lines().next().unwrap_or_default());
+
+            let start = &line[..line.floor_char_boundary(MAX_SHOWN_BYTES)];
             format!("it begins with {start:?}")
         }
     }

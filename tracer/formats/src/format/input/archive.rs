@@ -2,8 +2,10 @@
 
 use std::io::{self, Cursor, Read};
 
-use zip::ZipArchive;
+use zip::ZipReadOptions;
+use zip::read::{Config, ZipFileEntry};
 use zip::result::ZipError;
+use zip::unstable::read::ZipIterable;
 
 use crate::format::notice_collector::{Notices, printable};
 
@@ -46,19 +48,18 @@ impl From<io::Error> for MemberError {
 /// # Errors
 /// Fails if the archive is too large, or has lost the directory at its end.
 pub(crate) fn extract(input: impl Read, notices: &mut Notices) -> io::Result<Vec<Member>> {
-    let mut archive = open(input)?;
+    let archive = read(input)?;
 
     let (mut members, mut free_bytes) = (Vec::new(), MAX_BYTES);
-    for index in 0..archive.len() {
-        let name = archive.name_for_index(index).and_then(Result::ok).unwrap_or_default();
-        let name = printable(name.as_bytes());
+    for entry in entries(&archive).map_err(damaged_directory)? {
+        let name = printable(entry.name().unwrap_or_default().as_bytes());
         // macOS stores the extended attributes of the other members there.
         if name.ends_with('/') || name.starts_with("__MACOSX/") {
             continue;
         }
 
         let mut content = Vec::new();
-        let outcome = decompress(&mut archive, index, &mut content, free_bytes);
+        let outcome = decompress(&archive, entry, &mut content, free_bytes);
         // Damaged members count too, so that the limit bounds the CPU time as well.
         free_bytes = free_bytes.saturating_sub(content.len());
         match outcome {
@@ -69,35 +70,41 @@ pub(crate) fn extract(input: impl Read, notices: &mut Notices) -> io::Result<Vec
     Ok(members)
 }
 
-type Archive = ZipArchive<Cursor<Vec<u8>>>;
-
-fn open(input: impl Read) -> io::Result<Archive> {
+fn read(input: impl Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     input.take(MAX_BYTES as u64 + 1).read_to_end(&mut bytes)?;
     if bytes.len() > MAX_BYTES {
         let reason = "the ZIP archive is larger than 256 MB; extract it and pass the directory";
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, reason));
     }
+    Ok(bytes)
+}
 
-    ZipArchive::new(Cursor::new(bytes)).map_err(|error| {
-        let reason = format!(
-            "the ZIP archive is truncated or damaged ({error}); copy it again, or repair it with zip -FF"
-        );
-        io::Error::new(io::ErrorKind::InvalidData, reason)
-    })
+/// Lists the directory of an archive. `ZipArchive` would keep only one of the members that share a name.
+fn entries(archive: &[u8]) -> Result<Vec<ZipFileEntry<'static>>, ZipError> {
+    ZipIterable::try_new(Cursor::new(archive), Config::default())?.files()?.collect()
+}
+
+fn damaged_directory(error: ZipError) -> io::Error {
+    let reason = format!(
+        "the ZIP archive is truncated or damaged ({error}); copy it again, or repair it with zip -FF"
+    );
+    io::Error::new(io::ErrorKind::InvalidData, reason)
 }
 
 /// Decompresses a member of at most `limit` bytes into `content`.
 fn decompress(
-    archive: &mut Archive,
-    index: usize,
+    archive: &[u8],
+    entry: ZipFileEntry<'_>,
     content: &mut Vec<u8>,
     limit: usize,
 ) -> Result<(), MemberError> {
-    let member = archive.by_index(index).map_err(|error| match error {
-        ZipError::UnsupportedArchive(ZipError::PASSWORD_REQUIRED) => MemberError::Encrypted,
-        error => io::Error::from(error).into(),
-    })?;
+    let mut archive = Cursor::new(archive);
+    let member =
+        entry.with_reader(&mut archive, ZipReadOptions::new()).map_err(|error| match error {
+            ZipError::UnsupportedArchive(ZipError::PASSWORD_REQUIRED) => MemberError::Encrypted,
+            error => io::Error::from(error).into(),
+        })?;
     member.take(limit as u64 + 1).read_to_end(content)?;
 
     if content.len() > limit {

@@ -3,7 +3,6 @@
 use std::io::Read;
 
 use super::archive::{MAX_BYTES, Member, MemberError};
-use crate::format::notice::Notice;
 use crate::format::notice_collector::{Notices, printable};
 
 /// Returns whether `prefix` begins with the header of a POSIX or GNU tar archive.
@@ -16,6 +15,8 @@ pub(crate) fn extract(input: impl Read, notices: &mut Notices) -> Vec<Member> {
     let (mut members, mut last_member) = (Vec::new(), None);
     // Headers and long names count too, so that the limit bounds the CPU time as well.
     let mut archive = tar::Archive::new(input.take(MAX_BYTES as u64));
+    // Reading on to the end finds archives that were appended, and verifies the checksum of gzip.
+    archive.set_ignore_zeros(true);
     let mut is_intact = true;
 
     for entry in archive.entries().into_iter().flatten() {
@@ -42,8 +43,13 @@ pub(crate) fn extract(input: impl Read, notices: &mut Notices) -> Vec<Member> {
     if archive.into_inner().limit() == 0 {
         notices.skip_member(&last_member.unwrap_or_default(), &MemberError::TooLarge.to_string());
     } else if !is_intact {
-        let last_member = members.last().map(|member| member.name.clone());
-        notices.add(Notice::TruncatedArchive { last_member });
+        let lost = match members.last() {
+            Some(member) => format!("any members after {} are missing", member.name),
+            None => "no member could be recovered".to_owned(),
+        };
+        notices.archive_fault(format!(
+            "the archive is truncated or its directory is damaged: {lost}; copy the file again"
+        ));
     }
     members
 }

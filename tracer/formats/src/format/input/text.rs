@@ -1,8 +1,16 @@
 //! Turns bytes into text, with encoding_rs.
 //!
 //! A byte order mark selects the encoding, and anything else is UTF-8. Invalid bytes become U+FFFD.
+//! The mark of a further file that was appended is dropped.
 
 use encoding_rs::{Decoder, Encoding, UTF_8};
+use memchr::{memchr, memchr_iter, memmem, memrchr};
+
+use crate::format::notice::TextFaults;
+
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
+/// UTF-16 has no such run of printable ASCII bytes: even Japanese text has other bytes every few words.
+const MIN_ASCII_RUN_BYTES: usize = 64;
 
 /// Returns whether `prefix` begins with a byte order mark.
 pub fn has_byte_order_mark(prefix: &[u8]) -> bool {
@@ -12,13 +20,18 @@ pub fn has_byte_order_mark(prefix: &[u8]) -> bool {
 /// Decodes a file, whole or in parts.
 pub struct TextDecoder {
     decoder: Decoder,
-    /// Whether it has replaced invalid bytes.
-    pub has_replaced: bool,
+    pub faults: TextFaults,
+    /// Whether the text so far ends with a line break.
+    is_at_line_start: bool,
 }
 
 impl Default for TextDecoder {
     fn default() -> Self {
-        TextDecoder { decoder: UTF_8.new_decoder(), has_replaced: false }
+        TextDecoder {
+            decoder: UTF_8.new_decoder(),
+            faults: TextFaults::default(),
+            is_at_line_start: true,
+        }
     }
 }
 
@@ -39,12 +52,34 @@ impl TextDecoder {
 
             let (result, read, written, has_replaced) =
                 self.decoder.decode_to_utf8(rest, &mut buffer[end..], is_last);
-            self.has_replaced |= has_replaced;
+            self.faults.has_replaced |= has_replaced;
             (rest, end) = (&rest[read..], end + written);
             if result == encoding_rs::CoderResult::InputEmpty {
-                return end;
+                break;
             }
         }
+
+        self.faults.is_mixed |=
+            if self.encoding() == UTF_8 { has_utf16(bytes) } else { has_ascii_run(bytes) };
+        offset + self.remove_marks(&mut buffer[offset..end])
+    }
+
+    /// Removes the byte order marks that begin a line, and returns the remaining length.
+    fn remove_marks(&mut self, text: &mut [u8]) -> usize {
+        let begins_line = |at: &usize| {
+            at.checked_sub(1).map_or(self.is_at_line_start, |last| text[last] == b'\n')
+        };
+        let marks = Vec::from_iter(memmem::find_iter(text, BYTE_ORDER_MARK).filter(begins_line));
+        self.is_at_line_start = text.last().map_or(self.is_at_line_start, |last| *last == b'\n');
+
+        let mut length = marks.first().copied().unwrap_or(text.len());
+        for (index, mark) in marks.iter().enumerate() {
+            let kept =
+                mark + BYTE_ORDER_MARK.len()..marks.get(index + 1).copied().unwrap_or(text.len());
+            text.copy_within(kept.clone(), length);
+            length += kept.len();
+        }
+        length
     }
 
     /// Decodes a whole file.
@@ -59,6 +94,26 @@ impl TextDecoder {
     pub fn encoding(&self) -> &'static Encoding {
         self.decoder.encoding()
     }
+}
+
+/// Returns whether `prefix` has lines of UTF-8 and then UTF-16, which makes it look binary.
+pub(crate) fn changes_to_utf16(prefix: &[u8]) -> bool {
+    let Some(first_nul) = memchr(0, prefix) else { return false };
+    let Some(line_end) = memrchr(b'\n', &prefix[..first_nul]) else { return false };
+    str::from_utf8(&prefix[..line_end]).is_ok() && has_utf16(&prefix[line_end..])
+}
+
+/// Whether every other byte is NUL somewhere, as in ASCII text that was saved as UTF-16.
+fn has_utf16(bytes: &[u8]) -> bool {
+    let is_text = |byte: &u8| (b' '..=b'~').contains(byte);
+    memchr_iter(0, bytes).any(|at| {
+        matches!(&bytes[at..], [0, a, 0, b, 0, c, 0, ..] if is_text(a) && is_text(b) && is_text(c))
+    })
+}
+
+fn has_ascii_run(bytes: &[u8]) -> bool {
+    let is_other = |byte: &u8| !(b' '..=b'~').contains(byte) && !b"\r\n".contains(byte);
+    bytes.split(is_other).any(|run| run.len() >= MIN_ASCII_RUN_BYTES)
 }
 
 #[cfg(test)]
@@ -83,8 +138,20 @@ mod tests {
                     end = decoder.decode(part, false, &mut buffer, end);
                 }
                 end = decoder.decode(&[], true, &mut buffer, end);
-                assert_eq!((&buffer[..end], decoder.has_replaced), (text.as_bytes(), false));
+                assert_eq!((&buffer[..end], decoder.faults.has_replaced), (text.as_bytes(), false));
             }
+        }
+    }
+
+    #[test]
+    fn the_marks_of_joined_files_are_dropped() {
+        let joined = "\u{feff}a\n\u{feff}b \u{feff}\n\u{feff}c\n";
+        for size in [1, 2, 100] {
+            let (mut decoder, mut buffer, mut end) = (TextDecoder::default(), Vec::new(), 0);
+            for part in joined.as_bytes().chunks(size) {
+                end = decoder.decode(part, false, &mut buffer, end);
+            }
+            assert_eq!(&buffer[..end], "a\nb \u{feff}\nc\n".as_bytes());
         }
     }
 
@@ -92,6 +159,6 @@ mod tests {
     fn invalid_bytes_are_replaced() {
         let mut decoder = TextDecoder::default();
         assert_eq!(decoder.decode_all(&[0xff; 40]), "\u{fffd}".repeat(40));
-        assert!(decoder.has_replaced);
+        assert!(decoder.faults.has_replaced);
     }
 }

@@ -11,6 +11,7 @@ use std::io::{self, Read};
 use memchr::{memchr_iter, memrchr};
 
 use super::text::{TextDecoder, has_byte_order_mark};
+use crate::format::notice::TextFaults;
 
 /// Read size in bytes: small enough for the L2 cache, large enough that few items cross a chunk
 /// boundary.
@@ -98,9 +99,9 @@ impl<R: Read> Window<R> {
         self.end = decoder.decode(&bytes, self.has_ended, &mut self.buffer, self.start);
     }
 
-    /// Returns whether invalid bytes of a text have been replaced.
-    pub(crate) fn has_replaced(&self) -> bool {
-        self.decoder.as_ref().is_some_and(|decoder| decoder.has_replaced)
+    /// Returns what went wrong when the text was decoded.
+    pub(crate) fn text_faults(&self) -> TextFaults {
+        self.decoder.as_ref().map(|decoder| decoder.faults).unwrap_or_default()
     }
 
     /// Returns the unconsumed bytes.
@@ -209,7 +210,7 @@ impl<R: Read> Window<R> {
     pub(crate) fn position(&self, offset: usize) -> Position {
         let end = (self.start + offset).min(self.end);
         let (byte, is_unpacked) =
-            (self.bytes_before + end, self.is_unpacked || self.has_replaced());
+            (self.bytes_before + end, self.is_unpacked || self.text_faults().has_replaced);
         if !self.is_text {
             return Position { byte, line: 0, column: 0, is_unpacked };
         }

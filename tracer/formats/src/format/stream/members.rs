@@ -145,13 +145,13 @@ impl Members {
                 // Its sources are listed as ignored.
                 Some(error) if error.is_unrelated() => _ = self.error.get_or_insert(error),
                 Some(error) => {
-                    outer.notices.skip_member(&name, &error.to_string());
+                    skip(&name, &error, outer);
                     self.error.get_or_insert(error);
                 }
                 None => {
                     self.has_intact_member = true;
-                    if stream.builder.has_invalid_bytes {
-                        outer.notices.add(Notice::NotUtf8 { member: Some(name) });
+                    if let Some(notice) = stream.builder.text_faults.notice(Some(name)) {
+                        outer.notices.add(notice);
                     }
                 }
             }
@@ -173,7 +173,7 @@ impl Members {
                 }
                 Ok((false, _)) => outer.notices.other_member(&name),
                 Err(error) if error.is_unrelated() => outer.notices.other_member(&name),
-                Err(error) => outer.notices.skip_member(&name, &error.to_string()),
+                Err(error) => skip(&name, &error, outer),
             }
         }
     }
@@ -190,5 +190,14 @@ impl Members {
 
     fn take_error(&mut self) -> Option<FormatError> {
         self.error.take().filter(|_| !self.has_intact_member)
+    }
+}
+
+/// Reports a member that was not read to its end.
+fn skip(name: &str, error: &FormatError, outer: &mut Builder) {
+    if error.is_loss() {
+        outer.notices.skip_member(name, &error.to_string());
+    } else {
+        outer.notices.unsupported_member(name, &error.to_string());
     }
 }

@@ -269,16 +269,23 @@ impl<R: BufRead> SpanStream<R> {
     /// whether the input has ended.
     fn fill_batch(&mut self, max_spans: usize, max_bytes: usize) -> Result<bool, FormatError> {
         let outcome = self.read_more(max_spans, max_bytes);
-        self.builder.has_invalid_bytes |= self.window.has_replaced();
-        if !matches!(outcome, Ok(false)) {
+        self.builder.text_faults = self.window.text_faults();
+        if !matches!(outcome, Ok(false)) || self.builder.notices.garbled_duration.is_some() {
             self.reader.finish(&mut self.builder);
         }
+        if let Some(duration) = self.builder.notices.garbled_duration.take() {
+            return Err(FormatError::garbled_duration(&duration));
+        }
+
         let whole_spans = self.builder.whole_spans();
         match outcome {
             Ok(true) if whole_spans == 0 && !self.reader.has_deferred() => {
                 self.reason_for_no_spans().map_or(Ok(true), Err)
             }
             Ok(has_ended) => Ok(has_ended),
+            Err(error) if self.builder.text_faults.is_mixed => {
+                Err(error.in_mixed_encodings().with_whole_spans(whole_spans))
+            }
             Err(error) => Err(error.with_whole_spans(whole_spans)),
         }
     }
@@ -292,6 +299,10 @@ impl<R: BufRead> SpanStream<R> {
 
         if std::mem::take(&mut notices.without_current_span) > 0 {
             return Some(FormatError::WITHOUT_CURRENT_SPAN);
+        }
+
+        if self.builder.text_faults.is_mixed {
+            return Some(FormatError::mixed_encodings());
         }
 
         let is_bundle = std::mem::take(&mut notices.has_only_other_programs);
@@ -414,8 +425,10 @@ fn failure(
     whole_spans: usize,
 ) -> FormatError {
     match packing {
-        // An OS error does not indicate corrupt data.
-        Some(packing) if error.raw_os_error().is_none() => {
+        // Neither an OS error nor a limit indicates corrupt data.
+        Some(packing)
+            if error.raw_os_error().is_none() && error.kind() != io::ErrorKind::FileTooLarge =>
+        {
             FormatError::Damaged { packing, position, whole_spans, reason: error.to_string() }
         }
         _ => FormatError::Io(error),

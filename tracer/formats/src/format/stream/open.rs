@@ -10,10 +10,10 @@ use super::pending::PendingSpans;
 use super::{ReadOptions, SpanStream, failure};
 use crate::format::builder::Builder;
 use crate::format::detect::{self, InputFormat, Kind};
-use crate::format::error::FormatError;
+use crate::format::error::{FormatError, NESTED_ARCHIVE};
 use crate::format::file_format::Format;
-use crate::format::input::decompress::Decompressed;
-use crate::format::input::text::has_byte_order_mark;
+use crate::format::input::decompress::{Compression, Decompressed};
+use crate::format::input::text::{changes_to_utf16, has_byte_order_mark};
 use crate::format::input::window::{Filled, Rest, Window};
 use crate::format::input::{archive, tar};
 use crate::format::normalized_log::NormalizedLog;
@@ -73,7 +73,7 @@ impl<R: BufRead> SpanStream<R> {
         let is_zip = window.rest().starts_with(&archive::ZIP);
         if is_member && (is_tar || is_zip) {
             return Err(FormatError::Unsupported {
-                dialect: "a nested archive",
+                dialect: NESTED_ARCHIVE,
                 advice: "extract it first",
             });
         }
@@ -98,7 +98,8 @@ impl<R: BufRead> SpanStream<R> {
                 kind
             }
             (None, Some(kind)) => kind,
-            (None, None) => Self::detect(&mut window, &options, &mut detected)?,
+            (None, None) => Self::detect(&mut window, &options, &mut detected)
+                .map_err(|error| Self::cause_of(error, &mut window, packing))?,
         };
         let format = input_format.format().unwrap_or(kind.format);
         builder.mapping = input_format.mapping();
@@ -134,6 +135,21 @@ impl<R: BufRead> SpanStream<R> {
             rejection: detected.rejection,
             members,
         })
+    }
+
+    /// Returns the damage that has kept a format from being detected, or else the `error` of detection.
+    fn cause_of(
+        error: FormatError,
+        window: &mut Window<Decompressed<R>>,
+        packing: Option<Compression>,
+    ) -> FormatError {
+        if let Some(damage) = window.take_error() {
+            return failure(damage, packing, window.position(window.rest_bytes()), 0);
+        }
+        if error.is_unrelated() && changes_to_utf16(window.rest()) {
+            return FormatError::mixed_encodings();
+        }
+        error
     }
 
     /// Reads the prefix for detection. Returns the number of NUL bytes that were skipped before it,

@@ -1,10 +1,14 @@
 //! Parses the dates of programs, databases, dashboards and spreadsheets, with jiff's `strptime`.
 //!
 //! A date is an optional weekday, a day, a time of day, and then a time zone and, in C's format, the year.
+//! It is parsed whole, or refused.
 
-use jiff::fmt::strtime::{BrokenDownTime, Meridiem};
+use jiff::civil::{Date, DateTime, Time};
+use jiff::fmt::strtime::BrokenDownTime;
+use jiff::tz::{Offset, TimeZone};
 
-use crate::calendar::{days_since_epoch, parse_prefix, time_of_day_ns};
+use super::suffixes;
+use crate::calendar::{epoch_ns, parse_prefix};
 
 /// Go's zero time, which means unset.
 const GO_ZERO: &str = "0001-01-01T00:00:00";
@@ -30,76 +34,78 @@ const NAMED_MONTH: [&str; 13] = [
 ];
 const DAY_FIRST: [&str; 3] = ["%d/%m/%Y", "%d.%m.%Y", "%d-%m-%Y"];
 const MONTH_FIRST: [&str; 3] = ["%m/%d/%Y", "%m.%d.%Y", "%m-%d-%Y"];
-const TIMES: [&str; 2] = ["%H:%M:%S%.f", "%H:%M"];
+const TIMES: [&str; 2] = ["%H:%M:%S", "%H:%M"];
 
-/// Time zone abbreviations with their UTC offsets in minutes, after the IANA database. Those in wide
-/// use for several zones (AST, BST, CST, GST, IST) are missing on purpose.
-#[rustfmt::skip]
-const ZONES: [(&str, i128); 42] = [
-    ("z", 0), ("ut", 0), ("utc", 0), ("gmt", 0),
-    ("hst", -600), ("akst", -540), ("akdt", -480), ("pst", -480), ("pdt", -420), ("mst", -420),
-    ("mdt", -360), ("cdt", -300), ("est", -300), ("edt", -240), ("nst", -210), ("ndt", -150),
-    ("brt", -180), ("wet", 0), ("west", 60), ("wat", 60), ("cet", 60), ("cest", 120), ("eet", 120),
-    ("eest", 180), ("cat", 120), ("sast", 120), ("eat", 180), ("msk", 180), ("pkt", 300),
-    ("wib", 420), ("hkt", 480), ("sgt", 480), ("awst", 480), ("jst", 540), ("kst", 540),
-    ("acst", 570), ("acdt", 630), ("aest", 600), ("aedt", 660), ("nzst", 720), ("nzdt", 780),
-    ("etc/utc", 0),
-];
+/// The last digits of the first year with traces (see [`FIRST_NS`](super::FIRST_NS)), and of the first year
+/// of the recent ones that people analyze.
+const FIRST_YEAR: u32 = 10;
+const RECENT_YEAR: u32 = 24;
 
-const MINUTE_NS: i128 = 60_000_000_000;
-const HOUR_NS: i128 = 60 * MINUTE_NS;
+/// A parsed date.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ParsedDate {
+    /// Nanoseconds since the Unix epoch.
+    pub ns: i128,
+    /// Whether it states its zone. Otherwise it is read as UTC.
+    pub has_zone: bool,
+}
 
 /// Parses a date to nanoseconds since 1970. A date without a zone is read as UTC.
 pub fn date(text: &str) -> Option<i128> {
-    date_and_zone(text).map(|(ns, _)| ns)
+    parse_date(text).map(|date| date.ns)
 }
 
 /// Parses a date and time as people write them, to nanoseconds since the Unix epoch. One without a zone
 /// is UTC, and one with an unknown zone is refused.
 pub fn date_ns(text: &str) -> Option<u64> {
-    let (ns, zone) = date_and_zone(text)?;
-    u64::try_from(ns).ok().filter(|_| !matches!(zone, Zone::Unknown(_)))
+    u64::try_from(date(text)?).ok()
 }
 
-/// The time zone of a date.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Zone<'a> {
-    /// The UTC offset in nanoseconds.
-    Offset(i128),
-    /// A name that is unknown or has several meanings.
-    Unknown(&'a str),
-    Missing,
+/// Like [`date`], and also returns whether it has a zone.
+pub fn parse_date(text: &str) -> Option<ParsedDate> {
+    let (date, rest) = split_date(text, None)?;
+    rest.trim_start_matches(']').is_empty().then_some(date)
 }
 
-/// Like [`date`], and also returns the zone. A date without a known zone is read as UTC.
-pub fn date_and_zone(text: &str) -> Option<(i128, Zone<'_>)> {
+/// Parses the date at the start of `text`, and returns what follows it. `default_year` is for a date
+/// without one.
+pub(crate) fn split_date(text: &str, default_year: Option<i16>) -> Option<(ParsedDate, &str)> {
     let text = text.trim();
     if text.starts_with(GO_ZERO) {
-        return Some((0, Zone::Offset(0)));
+        return Some((ParsedDate { ns: 0, has_zone: true }, ""));
     }
 
     // The hour has one or two digits before the first colon.
     let (before, _) = text.split_once(':')?;
     let (day, rest) = text.split_at(before.trim_end_matches(|it: char| it.is_ascii_digit()).len());
-    let (time_ns, rest) = time_of_day(rest)?;
-    let (meridiem, rest) = meridiem(rest);
-    let time_ns = match meridiem {
-        Some(Meridiem::AM) => time_ns % (12 * HOUR_NS),
-        Some(Meridiem::PM) => time_ns % (12 * HOUR_NS) + 12 * HOUR_NS,
-        None => time_ns,
-    };
+    let (time, rest) = time_of_day(rest)?;
+
+    let on_any_day = Date::ZERO.to_datetime(time);
+    let meridiem = suffixes::meridiem(on_any_day, rest.trim_start().as_bytes());
+    let (time, rest) = meridiem.map_or((time, rest), |(at, after)| (at.time(), tail(text, after)));
 
     let day = parse_day(day, meridiem.is_some())?;
-    let year = match day.year() {
-        Some(short @ 0..100) => 2000 + short,
-        Some(year) => year,
-        None => rest.split_whitespace().find_map(four_digits)?,
-    };
-    let days = days_since_epoch(year.into(), day.month()?.into(), day.day()?.into())?;
+    let mut ending = Ending { year: day.year(), zone: None };
+    let rest = ending.read(rest);
 
-    let zone = zone(rest);
-    let offset_ns = if let Zone::Offset(offset_ns) = zone { offset_ns } else { 0 };
-    (year >= 1970).then_some((i128::from(days) * 24 * HOUR_NS + time_ns - offset_ns, zone))
+    let year = ending.year.or(default_year).filter(|year| *year >= 1970)?;
+    let local = Date::new(year, day.month()?, day.day()?).ok()?.to_datetime(time);
+    let ns = epoch_ns(local, ending.zone.as_ref().unwrap_or(&TimeZone::UTC))?;
+    Some((ParsedDate { ns, has_zone: ending.zone.is_some() }, rest))
+}
+
+/// Returns the end of `text` that has these bytes.
+fn tail<'a>(text: &'a str, bytes: &[u8]) -> &'a str {
+    &text[text.len() - bytes.len()..]
+}
+
+/// Whether a numeric day whose last number has two digits may as well begin with its year.
+///
+/// With dashes, `26-03-21` is as common as `21-03-26`. With slashes or dots the year is usually last, unless
+/// only the first number is a recent year: `26/03/12`.
+pub fn is_year_ambiguous([first, middle, last]: [u32; 3], separator: char) -> bool {
+    let is_date = first >= FIRST_YEAR && (1..=12).contains(&middle) && (1..=31).contains(&last);
+    is_date && (separator == '-' || first >= RECENT_YEAR && last < RECENT_YEAR)
 }
 
 fn four_digits(word: &str) -> Option<i16> {
@@ -120,13 +126,26 @@ fn parse_day(text: &str, has_meridiem: bool) -> Option<BrokenDownTime> {
     let text = text.strip_suffix(" at").unwrap_or(text);
     let weekday = parse_prefix(&["%A", "%a"], text.as_bytes());
     let text = text[weekday.map_or(0, |(_, length)| length)..].trim_start_matches([',', ' ']);
-    if text.contains(char::is_alphabetic) {
-        return parse(&NAMED_MONTH, &without_ordinal(text));
-    }
-
     let (usual, other) =
         if has_meridiem { (MONTH_FIRST, DAY_FIRST) } else { (DAY_FIRST, MONTH_FIRST) };
-    parse(&usual, text).or_else(|| parse(&other, text))
+    let has_month_name = text.contains(char::is_alphabetic);
+    let mut day = if has_month_name {
+        parse(&NAMED_MONTH, &without_ordinal(text))?
+    } else {
+        parse(&usual, text).or_else(|| parse(&other, text))?
+    };
+
+    let Some(short_year @ 0..100) = day.year() else { return Some(day) };
+    if !has_month_name {
+        let separator = text.chars().find(|it| !it.is_ascii_digit())?;
+        let numbers = Vec::from_iter(text.split(separator).filter_map(|it| it.trim().parse().ok()));
+        if is_year_ambiguous(numbers.try_into().ok()?, separator) {
+            return None;
+        }
+    }
+
+    day.set_year(Some(2000 + short_year)).ok()?;
+    Some(day)
 }
 
 /// Turns `21st` into `21`.
@@ -139,54 +158,83 @@ fn without_ordinal(text: &str) -> String {
     }
 }
 
-/// Parses a time of day to nanoseconds, and returns what follows it.
-fn time_of_day(text: &str) -> Option<(i128, &str)> {
-    // `%.f` takes no decimal comma.
-    let (time, length) = parse_prefix(&TIMES, text.replacen(',', ".", 1).as_bytes())
-        .filter(|(time, _)| time.second().is_some())
-        .or_else(|| parse_prefix(&TIMES, text.as_bytes()))?;
+/// Parses a time of day, and returns what follows it.
+fn time_of_day(text: &str) -> Option<(Time, &str)> {
+    let (parsed, length) = parse_prefix(&TIMES, text.as_bytes())?;
+    let (time, rest) = (parsed.to_time().ok()?, &text[length..]);
 
-    // Digits beyond nanoseconds are dropped.
-    let rest = text[length..].trim_start_matches(|it: char| it.is_ascii_digit());
-    Some((time_of_day_ns(&time)?.into(), rest))
-}
-
-/// Parses the `AM` or `PM` directly after a time of day, and returns what follows it.
-fn meridiem(text: &str) -> (Option<Meridiem>, &str) {
-    let word = text.trim_start();
-    let (word, rest) = word.split_at(word.find([' ', ',', '+', '-']).unwrap_or(word.len()));
-    match BrokenDownTime::parse("%p", word.replace('.', "")) {
-        Ok(time) => (time.meridiem(), rest),
-        Err(_) => (None, text),
+    match suffixes::fraction(rest.as_bytes(), b".,: ").filter(|_| parsed.second().is_some()) {
+        Some((fraction, after)) => {
+            let time = time.with().subsec_nanosecond(fraction.ns.try_into().ok()?).build().ok()?;
+            Some((time, tail(text, after)))
+        }
+        None => Some((time, rest)),
     }
 }
 
-/// Parses what follows the time of day: `Z`, `+02:00`, ` +0000 UTC`, ` GMT+0200 (Central European Summer
-/// Time)`, or ` CEST 2026`.
-fn zone(text: &str) -> Zone<'_> {
-    // Go prints its monotonic clock as `m=+0.012`.
-    let sign = text.find(['+', '-']).filter(|at| !text[..*at].ends_with('='));
-    if let Some(offset_ns) = sign.and_then(|at| offset_ns(&text[at..])) {
-        return Zone::Offset(offset_ns);
-    }
-
-    let is_name = |char: char| char.is_alphabetic() || matches!(char, '/' | '_');
-    let name = text.trim_start().trim_start_matches(['[', '(']);
-    let name = &name[..name.find(|char| !is_name(char)).unwrap_or(name.len())];
-    match ZONES.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)) {
-        Some((_, minutes)) => Zone::Offset(minutes * MINUTE_NS),
-        None if name.is_empty() => Zone::Missing,
-        None => Zone::Unknown(name),
-    }
+/// What follows the time of day: `Z`, `+02:00[Europe/Paris]`, ` +0000 UTC m=+0.01`, ` CEST 2026`, or
+/// ` GMT+0200 (Central European Summer Time)`.
+struct Ending {
+    year: Option<i16>,
+    zone: Option<TimeZone>,
 }
 
-/// Parses `+02:00`, `-0730` or `+2`.
-fn offset_ns(text: &str) -> Option<i128> {
-    let (sign, digits) = text.split_at_checked(1)?;
-    let (offset, _) = parse_prefix(&["%H:%M", "%H%M", "%H"], digits.as_bytes())?;
+impl Ending {
+    /// Reads the parts that start `text`, and returns the rest.
+    fn read<'a>(&mut self, mut text: &'a str) -> &'a str {
+        while let Some(rest) = self.read_part(text.trim_start().trim_start_matches(", ")) {
+            text = rest;
+        }
+        text
+    }
 
-    let ns = i128::from(time_of_day_ns(&offset)?);
-    Some(if sign == "-" { -ns } else { ns })
+    fn read_part<'a>(&mut self, text: &'a str) -> Option<&'a str> {
+        // Go prints its monotonic clock last.
+        if let Some(clock) = text.strip_prefix("m=") {
+            return Some(
+                clock.trim_start_matches(|it: char| it.is_ascii_digit() || "+-.".contains(it)),
+            );
+        }
+
+        if self.year.is_none()
+            && let Some((year, rest)) = text.split_at_checked(4)
+            && year.bytes().all(|byte| byte.is_ascii_digit())
+        {
+            self.year = four_digits(year);
+            return Some(rest);
+        }
+
+        let closing = if text.starts_with('(') { ')' } else { ']' };
+        if let Some((inside, rest)) =
+            text.strip_prefix(['(', '[']).and_then(|it| it.split_once(closing))
+        {
+            return (self.zone.is_some() || self.read_zone(inside) == Some("")).then_some(rest);
+        }
+        self.read_zone(text)
+    }
+
+    fn read_zone<'a>(&mut self, text: &'a str) -> Option<&'a str> {
+        let (name, after_name) = suffixes::zone_name(text.as_bytes());
+        let is_from_utc =
+            ["", "UTC", "GMT"].iter().any(|it| name.eq_ignore_ascii_case(it.as_bytes()));
+
+        // An offset is exact, so it wins over a name on either side. Go writes it twice for some zones.
+        if let Some((offset, rest)) = suffixes::offset(after_name).filter(|_| is_from_utc) {
+            self.zone = Some(TimeZone::fixed(offset));
+            let rest = tail(text, rest);
+            return Some(rest.strip_prefix(":00").unwrap_or(rest));
+        }
+
+        let is_label =
+            name.first().is_some_and(u8::is_ascii_uppercase) && !matches!(name, b"AM" | b"PM");
+        let has_offset = || suffixes::offset(after_name.trim_ascii_start()).is_some();
+        if self.zone.is_none() && !has_offset() {
+            self.zone = Some(suffixes::named_zone(name)?);
+        } else if !is_label {
+            return None;
+        }
+        Some(tail(text, after_name))
+    }
 }
 
 /// Converts a date given as an array to nanoseconds since 1970. Accepts Java's
@@ -194,30 +242,33 @@ fn offset_ns(text: &str) -> Option<i128> {
 /// `[year, day of the year, hour, minute, second, nanosecond]` plus three offset components, from
 /// Rust's `time` crate.
 pub(crate) fn date_in_parts(parts: &[i64]) -> Option<i128> {
-    let seconds = |hour: i64, minute: i64, second: i64| hour * 3_600 + minute * 60 + second;
-    let (days, clock, zone_s) = match *parts {
+    let (day, clock, offset_s) = match *parts {
         [
             year @ 1970..=2500,
-            day @ 1..=366,
+            day,
             ref clock @ ..,
             hour @ -23..=23,
             minute @ -59..=59,
             second @ -59..=59,
         ] if clock.len() == 4 => {
-            (days_since_epoch(year, 1, 1)? + day - 1, clock, seconds(hour, minute, second))
+            let first = Date::new(year as i16, 1, 1).ok()?;
+            let day = first.with().day_of_year(day.try_into().ok()?).build().ok()?;
+            (day, clock, hour * 3_600 + minute * 60 + second)
         }
         [year @ 1970..=2500, month @ 1..=12, day @ 1..=31, ref clock @ ..]
             if (2..=4).contains(&clock.len()) =>
         {
-            (days_since_epoch(year, month, day)?, clock, 0)
+            (Date::new(year as i16, month as i8, day as i8).ok()?, clock, 0)
         }
         _ => return None,
     };
-    let part = |at: usize, end: i64| {
-        Some(clock.get(at).copied().unwrap_or(0)).filter(|part| (0..end).contains(part))
-    };
-    let whole_s = days * 86_400 + seconds(part(0, 24)?, part(1, 60)?, part(2, 61)?) - zone_s;
-    Some(i128::from(whole_s) * 1_000_000_000 + i128::from(part(3, 1_000_000_000)?))
+
+    let part = |at: usize| i8::try_from(clock.get(at).copied().unwrap_or(0)).ok();
+    let nanosecond = clock.get(3).copied().unwrap_or(0).try_into().ok()?;
+    let time = Time::new(part(0)?, part(1)?, part(2)?, nanosecond).ok()?;
+
+    let zone = TimeZone::fixed(Offset::from_seconds(offset_s as i32).ok()?);
+    epoch_ns(DateTime::from_parts(day, time), &zone)
 }
 
 #[cfg(test)]
@@ -244,6 +295,22 @@ mod tests {
             "Mon Sep 21 14:13:20.500 UTC 2026",
             "21-Sep-26 07:13:20.500 PDT",
             "September 21st, 2026 14:13:20.500",
+            "21 Sep 2026 14:13:20:500",
+            "Sep 21 2026  2:13:20:500PM",
+            "2026-09-21 14:13:20 500",
+            "2026-09-21 19:43:20.5 +530",
+            "2026-09-21T09:13:20.5\u{2212}05:00",
+            "2026-09-21 22:13:20.5 Asia/Shanghai",
+            "2026-09-21 06:13:20.5 Etc/GMT+8",
+            "2026-09-21T16:13:20.5[Europe/Paris]",
+            "2026-09-21T16:13:20.5+02:00[Europe/Paris]",
+            "2026-09-21 22:13:20.5 +0800 CST",
+            "2026-09-21 22:13:20.5 CST +0800",
+            "2026-09-21 22:13:20.5 +0800 China Standard Time",
+            "2026-09-21 22:13:20.5 +0800 +08",
+            "2026-09-21 22:13:20.5 (UTC+8)",
+            "[21/09/26 14:13:20.5]",
+            "09-21-26 14:13:20.5",
         ] {
             assert_eq!(date(text), Some(expected), "{text}");
         }
@@ -251,10 +318,35 @@ mod tests {
 
     #[test]
     fn am_pm_implies_month_first() {
-        let of = |text: &str| date(text).map(|ns| ns / HOUR_NS);
+        let of = |text: &str| date(text).unwrap();
         assert_eq!(of("1/2/2026 12:00:00 AM"), of("2026-01-02 00:00:00"));
         assert_eq!(of("1/2/2026 12:00:00 PM"), of("2026-01-02 12:00:00"));
         assert_eq!(of("1/2/2026 12:00:00"), of("2026-02-01 12:00:00"));
+    }
+
+    #[test]
+    fn a_date_is_not_parsed_in_part() {
+        for text in [
+            "2026-02-31 10:00:00",
+            "26-03-12 10:00:00",
+            "26-03-21 10:00:00",
+            "26/03/12 10:00:00",
+            "26/09/21 10:00:00",
+            "2026-03-12 10:00:00:5",
+            "2026-03-12 10:00:00.123.456",
+            "2026-03-12 10:00.5",
+            "2026-03-12 10:00:00 +5.5",
+            "2026-03-12 10:00:00 +99",
+            "2026-03-12 10:00:00 CST",
+            "2026-03-12 10:00:00 Mars/Olympus",
+            "2026-03-12 13:00:00 AM",
+            "2026-03-12 10:00:00 nachm.",
+            "2026-10-25 02:30:00 Europe/Paris",
+        ] {
+            assert_eq!(date(text), None, "{text}");
+        }
+        assert_eq!(date_in_parts(&[2026, 2, 31, 10, 0]), None);
+        assert_eq!(date_in_parts(&[2026, 366, 10, 0, 0, 0, 0, 0, 0]), None);
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Units of time, and parsers for timestamps and durations.
 
 pub mod dates;
+mod suffixes;
 pub mod timestamps;
 pub mod values;
 
@@ -12,6 +13,18 @@ pub const LAST_NS: u64 = 4_102_444_800_000_000_000;
 
 /// Upper bound on the distance between the timestamps of one span, in nanoseconds: 30 days.
 pub const MAX_SPAN_NS: u64 = 30 * 86_400_000_000_000;
+
+/// Returns the likely reason why a time or a duration cannot be parsed, and the remedy.
+pub fn advice_for(unreadable: &str) -> &'static str {
+    let unit = unreadable.trim_start_matches(|it: char| it.is_ascii_digit() || ". ".contains(it));
+    if unit.ends_with('s') && !unit.contains(':') && !unit.bytes().all(|it| it.is_ascii_lowercase())
+    {
+        return "its unit is probably µs in the wrong encoding, as after a Windows code page; save \
+                the original output as UTF-8, or replace the unit by us";
+    }
+    "write a date that exists as 2026-12-31T23:59:59.5+01:00, with four digits for the year and an \
+     offset for a zone such as CST or IST, and a duration as 5ms"
+}
 
 /// A unit of time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

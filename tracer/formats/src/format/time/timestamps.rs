@@ -4,8 +4,13 @@
 //! `2006/01/02 15:04:05` (also with dots), `W060102 15:04:05`, the yearless `Jan _2 15:04:05` and `W0102 15:04:05`,
 //! and seconds since 1970. Durations use Go's syntax: `1m2.5s`, `112.9ms`, `5.991µs`.
 
+use jiff::civil::{Date, DateTime};
+use jiff::tz::TimeZone;
+
+use super::dates::parse_date;
+use super::suffixes::{self, Fraction, count_digits};
 pub use crate::calendar::year_of;
-use crate::calendar::{days_since_epoch, parse_prefix, time_of_day_ns};
+use crate::calendar::{epoch_ns, parse_prefix};
 use crate::format::parse::number::digits;
 
 const SECOND_NS: u64 = 1_000_000_000;
@@ -16,7 +21,8 @@ const YEAR_DAYS: f64 = 365.2425;
 const YEAR_FIRST: [&str; 5] = ["%Y-%m-%dT", "%Y-%m-%d ", "%Y/%m/%d ", "%Y.%m.%d ", "%Y-%m-%dt"];
 const KLOG: [&str; 2] = ["%y%m%d ", "%m%d "];
 const SYSLOG: [&str; 1] = ["%b %e "];
-const OFFSETS: [&str; 3] = ["%:z", "%z", "%:::z"];
+
+const NO_FRACTION: Fraction = Fraction { ns: 0, resolution_ns: SECOND_NS };
 
 /// A log timestamp and its resolution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,17 +60,28 @@ pub fn parse_timestamp(bytes: &[u8], year: u64) -> Option<LogTime> {
     split_timestamp(bytes, year).map(|(time, _)| time)
 }
 
+/// Parses a field that holds a timestamp and nothing else. `year` is the default year.
+pub fn parse_time_field(text: &str, year: u64) -> Option<LogTime> {
+    let text = text.trim();
+    let (time, length) = split_timestamp(text.as_bytes(), year)?;
+    if length == text.len() {
+        return Some(time);
+    }
+
+    // In a line, the rest would be another field. Here it can only belong to the time.
+    let date = parse_date(text)?;
+    let ns = u64::try_from(date.ns).ok()?;
+    Some(LogTime { ns, is_local: !date.has_zone, has_year: true, ..time })
+}
+
 /// Like [`parse_timestamp`], and also returns the length of the timestamp in bytes.
 pub fn split_timestamp(bytes: &[u8], year: u64) -> Option<(LogTime, usize)> {
     let (time, rest) = match (count_digits(bytes), bytes) {
-        (4, _) => {
-            let (time, rest) = local_time(&YEAR_FIRST, bytes, year)?;
-            with_zone(time, rest)?
-        }
+        (4, _) => dated_time(&YEAR_FIRST, bytes, year)?,
         (0, [b'I' | b'W' | b'E' | b'F', day @ ..]) if matches!(count_digits(day), 4 | 6) => {
-            local_time(&KLOG[usize::from(count_digits(day) == 4)..], day, year)?
+            dated_time(&KLOG[usize::from(count_digits(day) == 4)..], day, year)?
         }
-        (0, [_, _, _, b' ', ..]) => local_time(&SYSLOG, bytes, year)?,
+        (0, [_, _, _, b' ', ..]) => dated_time(&SYSLOG, bytes, year)?,
         _ => since_epoch(bytes)?,
     };
     Some((time, bytes.len() - rest.len()))
@@ -75,61 +92,68 @@ pub fn year_after(days: u64) -> u64 {
     1970 + (days as f64 / YEAR_DAYS) as u64
 }
 
-fn count_digits(bytes: &[u8]) -> usize {
-    bytes.iter().take_while(|byte| byte.is_ascii_digit()).count()
-}
-
-/// Parses a day in one of the `forms`, and a time of day. Returns what follows them too.
-fn local_time<'a>(forms: &[&str], bytes: &'a [u8], year: u64) -> Option<(LogTime, &'a [u8])> {
+/// Parses a day in one of the `forms`, a time of day and a zone. Returns what follows them too.
+fn dated_time<'a>(forms: &[&str], bytes: &'a [u8], year: u64) -> Option<(LogTime, &'a [u8])> {
     let (day, length) = parse_prefix(forms, bytes)?;
     let (time, more) = parse_prefix(&["%H:%M:%S"], &bytes[length..])?;
+    let rest = &bytes[length + more..];
+    let (fraction, rest) = suffixes::fraction(rest, b".,:").unwrap_or((NO_FRACTION, rest));
 
-    let year = day.year().map_or(year.try_into().ok(), |stated| Some(stated.into()))?;
-    let days = days_since_epoch(year, day.month()?.into(), day.day()?.into())?;
-    let midnight_ns = u64::try_from(days).ok()?.checked_mul(86_400 * SECOND_NS)?;
+    let date = match (day.year(), day.month()?, day.day()?) {
+        (Some(year), month, day) => Date::new(year, month, day).ok()?,
+        // The assumed year may not be a leap year.
+        (None, 2, 29) => Date::new(year.try_into().ok()?, 2, 28).ok()?.tomorrow().ok()?,
+        (None, month, day) => Date::new(year.try_into().ok()?, month, day).ok()?,
+    };
+    let local = date.to_datetime(time.to_time().ok()?);
 
-    let ns = midnight_ns.checked_add(time_of_day_ns(&time)?)?;
-    let has_year = day.year().is_some();
-    let whole = LogTime { ns, resolution_ns: SECOND_NS, is_local: true, has_year };
-    with_fraction(whole, &bytes[length + more..], b".,")
+    // A host or a thread follows the time of syslog and klog.
+    let has_suffixes = count_digits(bytes) == 4 && day.year().is_some();
+    let (local, rest) = if has_suffixes { with_meridiem(local, rest) } else { (local, rest) };
+    let (zone, rest) = if has_suffixes { zone(rest)? } else { (None, rest) };
+
+    let whole_ns = epoch_ns(local, zone.as_ref().unwrap_or(&TimeZone::UTC))?;
+    let time = LogTime {
+        ns: u64::try_from(whole_ns).ok()?.checked_add(fraction.ns)?,
+        resolution_ns: fraction.resolution_ns,
+        is_local: zone.is_none(),
+        has_year: day.year().is_some(),
+    };
+    Some((time, rest))
 }
 
-/// Adds the fraction of a second, if `bytes` begin with a separator. Its digits give the resolution.
-fn with_fraction<'a>(
-    time: LogTime,
-    bytes: &'a [u8],
-    separators: &[u8],
-) -> Option<(LogTime, &'a [u8])> {
-    let Some((_, fraction)) = bytes.split_first().filter(|(first, _)| separators.contains(first))
-    else {
-        return Some((time, bytes));
-    };
-
-    let (fraction, rest) = fraction.split_at(count_digits(fraction));
-    let significant = &fraction[..fraction.len().min(9)];
-    let resolution_ns = 10_u64.pow(9 - significant.len() as u32);
-    let ns = time.ns.checked_add(digits(significant)? * resolution_ns)?;
-    Some((LogTime { ns, resolution_ns, ..time }, rest))
+/// Applies the ` AM` or ` PM` that `bytes` may begin with.
+fn with_meridiem(time: DateTime, bytes: &[u8]) -> (DateTime, &[u8]) {
+    let word = bytes.strip_prefix(b" ").filter(|word| matches!(word, [b'A' | b'P', b'M', ..]));
+    word.and_then(|word| suffixes::meridiem(time, word)).unwrap_or((time, bytes))
 }
 
-/// Applies the `Z`, `+0100` or ` +01:00` that `bytes` may begin with.
-fn with_zone(time: LogTime, bytes: &[u8]) -> Option<(LogTime, &[u8])> {
-    let offset = match bytes {
-        [b'Z', rest @ ..] => return Some((LogTime { is_local: false, ..time }, rest)),
-        [b'+' | b'-', ..] => bytes,
-        [b' ', b'+' | b'-', ..] => &bytes[1..],
-        _ => return Some((time, bytes)),
-    };
+/// Parses the `Z`, `+0100`, ` +01:00`, ` CET` or ` Europe/Paris` that `bytes` may begin with. Fails on an
+/// invalid offset.
+fn zone(bytes: &[u8]) -> Option<(Option<TimeZone>, &[u8])> {
+    if let [b'Z', rest @ ..] = bytes {
+        return Some((Some(TimeZone::UTC), rest));
+    }
 
-    // No zone has seconds. Digits after its minutes belong to the next field.
-    let up_to_minutes = &offset[..offset.len().min("+01:00".len())];
-    let Some((zone, length)) = parse_prefix(&OFFSETS, up_to_minutes) else {
-        return Some((time, bytes));
-    };
+    let word = bytes.strip_prefix(b" ").unwrap_or(bytes);
+    let from_utc = word.strip_prefix(b"UTC").or_else(|| word.strip_prefix(b"GMT"));
+    if let Some((offset, rest)) = suffixes::offset(from_utc.unwrap_or(word)) {
+        return Some((Some(TimeZone::fixed(offset)), rest));
+    }
+    if suffixes::sign(bytes).is_some_and(|(_, number)| count_digits(number) > 0) {
+        return None;
+    }
 
-    let offset_ns = i64::from(zone.offset()?.seconds()) * SECOND_NS as i64;
-    let ns = time.ns.checked_add_signed(-offset_ns)?;
-    Some((LogTime { ns, is_local: false, ..time }, &offset[length..]))
+    // Any other word begins the next field.
+    let (name, rest) = suffixes::zone_name(word);
+    let is_abbreviation = name.len() >= "CET".len() && name.iter().all(u8::is_ascii_uppercase);
+    let is_region = name.first().is_some_and(u8::is_ascii_uppercase) && name.contains(&b'/');
+    let is_whole_word = matches!(rest, [] | [b' ' | b'\t' | b']', ..]);
+    let is_name = (is_abbreviation || is_region) && is_whole_word;
+    match is_name.then(|| suffixes::named_zone(name)).flatten() {
+        Some(zone) => Some((Some(zone), rest)),
+        None => Some((None, bytes)),
+    }
 }
 
 /// Parses seconds, milliseconds, microseconds or nanoseconds since 1970. The number of digits
@@ -144,9 +168,12 @@ fn since_epoch(bytes: &[u8]) -> Option<(LogTime, &[u8])> {
         _ => return None,
     };
 
-    let ns = digits(number)?.checked_mul(unit_ns)?;
-    let time = LogTime { ns, resolution_ns: unit_ns, is_local: false, has_year: true };
-    with_fraction(time, rest, if unit_ns == SECOND_NS { b"." } else { b"" })
+    // The fraction is one of that unit.
+    let (fraction, rest) = suffixes::fraction(rest, b".").unwrap_or((NO_FRACTION, rest));
+    let ns =
+        digits(number)?.checked_mul(unit_ns)?.checked_add(fraction.ns * unit_ns / SECOND_NS)?;
+    let resolution_ns = (fraction.resolution_ns * unit_ns / SECOND_NS).max(1);
+    Some((LogTime { ns, resolution_ns, is_local: false, has_year: true }, rest))
 }
 
 /// Parses a Go duration to nanoseconds. A bare number is seconds, as some log encoders write it.
@@ -187,7 +214,7 @@ pub fn parse_duration(text: &str) -> Option<u64> {
 /// Parses a log timestamp (a date and time, or seconds since 1970) to nanoseconds since the Unix
 /// epoch. A timestamp without a zone is read as UTC.
 pub fn moment_ns(text: &str) -> Option<u64> {
-    parse_timestamp(text.as_bytes(), 1970).map(|log_time| log_time.ns)
+    parse_time_field(text, 1970).filter(|time| time.has_year).map(|time| time.ns)
 }
 
 #[cfg(test)]
@@ -212,6 +239,13 @@ mod tests {
             "2023/11/24 20:06:42.88814 +01:00",
             "1700852802.88814",
             "1700852802888140",
+            "1700852802888.14",
+            "2023-11-24 19:06:42:888140 W",
+            "2023-11-24 07:06:42.88814 PM W",
+            "2023-11-25T00:36:42.88814+530",
+            "2023-11-24T14:06:42.88814\u{2212}05:00",
+            "2023-11-24 20:06:42.88814 CET host",
+            "2023-11-25 03:06:42.88814 Asia/Shanghai W",
             "Nov 24 19:06:42.888140 host",
             "W231124 19:06:42.888140 288 kv/kvserver/store.go:1",
         ] {
@@ -228,6 +262,19 @@ mod tests {
         for text in ["", "x", "2023", "2023-13-01T00:00:00Z", "2023-11-24", "Now 24 19:06:42", "99"]
         {
             assert_eq!(ns(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_timestamp_is_not_parsed_in_part() {
+        for text in ["2023-02-31T00:00:00Z", "Feb 30 00:00:00", "2023-11-24T19:06:42+99"] {
+            assert_eq!(ns(text), None, "{text}");
+        }
+        assert_eq!(ns("Feb 29 00:00:00"), ns("2023-03-01 00:00:00"));
+
+        assert_eq!(moment_ns("2023-11-24 19:06:42 888"), ns("2023-11-24T19:06:42.888Z"));
+        for text in ["2023-11-24 19:06:42 CST", "1700852802x", "Nov 24 19:06:42"] {
+            assert_eq!(moment_ns(text), None, "{text}");
         }
     }
 

@@ -104,7 +104,16 @@ fn from_float(number: f64) -> Option<(i128, Option<Unit>)> {
 pub(crate) fn clock_ns(text: &str) -> Option<i128> {
     /// Upper bound on the digits of a clock component.
     const MAX_DIGITS: usize = 9;
-    let (whole, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
+
+    // A third colon precedes milliseconds or a finer unit.
+    let after_colon = text.rsplit_once(':').filter(|(whole, fraction)| {
+        whole.split(':').count() == 3 && matches!(fraction.len(), 3 | 6 | 7 | 9)
+    });
+    let (whole, fraction) = text.split_once(['.', ',']).or(after_colon).unwrap_or((text, ""));
+    if whole.split(':').count() > 3 || !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+
     let mut seconds = 0;
     for part in whole.split(':') {
         if part.len() > MAX_DIGITS {
@@ -203,6 +212,8 @@ mod tests {
             ("PT0.005S", Some(5_000_000)),
             ("00:00:00.0050000", Some(5_000_000)),
             ("1.00:00:00.005", Some(86_400_005_000_000)),
+            ("00:00:00:005", Some(5_000_000)),
+            ("00:00:00:5", None),
             ("0.005s", Some(5_000_000)),
             ("5", None),
             ("", None),

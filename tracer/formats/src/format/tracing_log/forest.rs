@@ -10,6 +10,7 @@
 //! Children are therefore laid out sequentially, from the start of their parent.
 
 use super::line::{Line, Time, plain};
+use super::units::garbled_duration;
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
@@ -29,7 +30,8 @@ pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
         && input
             .text
             .split(|byte| *byte == b'\n')
-            .any(|line| SpanLine::parse(&plain(line)).is_some())
+            .map(plain)
+            .any(|line| SpanLine::parse(&line).is_some() || garbled_duration(&line).is_some())
 }
 
 struct SpanLine<'a> {
@@ -84,6 +86,9 @@ pub(crate) struct TracingForest {
 impl LineReader for TracingForest {
     fn line(&mut self, text: &str, builder: &mut Builder) {
         let Some(line) = SpanLine::parse(text) else {
+            if let Some(duration) = garbled_duration(text) {
+                builder.notices.garbled_duration.get_or_insert_with(|| duration.to_owned());
+            }
             builder.notices.no_spans += usize::from(!text.trim().is_empty());
             return;
         };

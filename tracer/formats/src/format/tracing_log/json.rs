@@ -13,6 +13,7 @@ use super::line::{Time, last_time};
 use super::scope::Path;
 use super::spans::{ClosedSpan, Location, LoggedSpans};
 use super::unclosed::Unclosed;
+use super::units::is_garbled;
 use crate::format::builder::Builder;
 use crate::format::parse::chunk::Chunk;
 use crate::format::probe::prefix::InputPrefix;
@@ -134,6 +135,13 @@ impl SpanLog {
         if text("message") == Some("close")
             && let Some(busy) = text("time.busy")
         {
+            if let Some(duration) =
+                [busy].into_iter().chain(text("time.idle")).find(|it| is_garbled(it))
+            {
+                builder.notices.garbled_duration.get_or_insert_with(|| duration.to_owned());
+                return None;
+            }
+
             let idle_ns = text("time.idle").and_then(duration_ns).unwrap_or(0);
             return self.add_closed(line, context, time_ns, [duration_ns(busy)?, idle_ns], builder);
         }

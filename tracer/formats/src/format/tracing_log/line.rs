@@ -2,7 +2,7 @@
 //! `docker compose logs` or `kubectl logs --prefix`, and the timestamp of any timer.
 
 use super::events::Level;
-use crate::format::time::dates::date;
+use crate::format::time::dates::split_date;
 use crate::format::time::values::{clock_ns, date_ns, duration_ns};
 use raftlens_model::Value;
 
@@ -10,7 +10,7 @@ const LEVELS: [&str; 5] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR"];
 /// Maximum number of words in a timestamp: `Mon, 21 Sep 2026 02:13:20.5 PM +0200 CEST`.
 const MAX_TIME_WORDS: usize = 8;
 /// The year of dates that have none: the first leap year after the Unix epoch.
-const ASSUMED_YEAR: u32 = 1972;
+const ASSUMED_YEAR: i16 = 1972;
 
 /// The parts of a line.
 #[derive(Debug, PartialEq, Eq)]
@@ -105,7 +105,12 @@ pub(super) fn last_time(preamble: &str) -> Option<Time> {
     let mut suffixes = suffixes.filter(|suffix| has_fraction(suffix));
     let dated = suffixes.clone().find_map(|suffix| {
         let suffix = suffix.trim_matches(['[', ']']);
-        u64::try_from(date(suffix).or_else(|| date(&format!("{suffix} {ASSUMED_YEAR}")))?).ok()
+        let (date, rest) = split_date(suffix, Some(ASSUMED_YEAR))?;
+
+        // Another field may follow, such as a host.
+        u64::try_from(date.ns)
+            .ok()
+            .filter(|_| !rest.starts_with(|it: char| it.is_ascii_digit() || "+-.".contains(it)))
     });
     dated.map(Time::Elapsed).or_else(|| {
         let word = suffixes.next().unwrap_or(preamble).split(' ').next()?.trim_matches(['[', ']']);
@@ -124,8 +129,12 @@ pub(super) fn last_time(preamble: &str) -> Option<Time> {
 
 fn has_fraction(text: &str) -> bool {
     let is_fraction = |bytes: &[u8]| matches!(bytes, [b'0'..=b'9', b'.' | b',', b'0'..=b'9']);
+    let follows_colon =
+        |bytes: &[u8]| matches!(bytes, [b':', _, _, b':', b'0'..=b'9', b'0'..=b'9', b'0'..=b'9']);
+
     // A date may have dots too, but they precede its time of day.
-    text.split_once(':').map_or(text, |(_, after)| after).as_bytes().windows(3).any(is_fraction)
+    let after_hour = text.split_once(':').map_or(text, |(_, after)| after).as_bytes();
+    after_hour.windows(3).any(is_fraction) || after_hour.windows(7).any(follows_colon)
 }
 
 #[cfg(test)]
@@ -140,6 +149,7 @@ mod tests {
             ("2026-09-21 16:13:20.500 +02:00", dated),
             ("[21/Sep/2026 14:13:20,5]", dated),
             ("2026-09-21T14:13:21.9Z 2026-09-21T14:13:20.5Z", dated),
+            ("2026-09-21 14:13:20:500", dated),
             ("1790000000.500", dated),
             ("1790000000500", dated),
             ("Jan 02 00:00:00.250", Some(Time::Elapsed(63_158_400_250_000_000))),

@@ -13,3 +13,4 @@ mod spans;
 pub mod text;
 mod tree;
 mod unclosed;
+mod units;

@@ -23,6 +23,7 @@ use super::line::{Line, Time, plain, split_process};
 use super::scope::{Fields, MAX_ANCESTORS, Parent, Path, TracingLogScope};
 use super::spans::{ClosedSpan, Location, LoggedSpans};
 use super::unclosed::Unclosed;
+use super::units::garbled_duration;
 use crate::format::builder::Builder;
 use crate::format::parse::chunk::Chunk;
 use crate::format::probe::prefix::InputPrefix;
@@ -48,7 +49,8 @@ pub fn recognizes(input: &InputPrefix<'_>) -> bool {
     };
     !is_json
         && memchr::memmem::find(input.text, b"time.busy").is_some()
-        && (lines().any(|line| Close::parse(&line).is_some()) || is_pretty())
+        && (lines().any(|line| Close::parse(&line).is_some() || garbled_duration(&line).is_some())
+            || is_pretty())
 }
 
 /// Returns whether the input has an event inside a span, as in `INFO serve:load: app::db: text`.
@@ -403,6 +405,8 @@ impl SpanTextLog {
             self.add(&close, line, builder);
         } else if let Some(pretty) = PrettyClose::parse(line) {
             self.pretty.insert(instance.to_owned(), (service.to_owned(), pretty));
+        } else if let Some(duration) = garbled_duration(line) {
+            builder.notices.garbled_duration.get_or_insert_with(|| duration.to_owned());
         } else if self.add_new(line).or_else(|| self.add_event(line, builder)).is_none() {
             builder.notices.no_spans += usize::from(!text.trim().is_empty());
         }

@@ -1,6 +1,6 @@
 //! Finds the message, the time and the labels among the fields of a JSON object or a table row.
 
-use raftlens_formats::internal::format::time::timestamps::{LogTime, parse_timestamp};
+use raftlens_formats::internal::format::time::timestamps::{LogTime, parse_time_field};
 
 use super::Context;
 use super::labels::{Labels, Name};
@@ -137,7 +137,7 @@ impl Metadata {
 
     /// Keeps the most precise time.
     fn add_time(&mut self, value: &str) {
-        let times = self.time.into_iter().chain(parse_timestamp(value.as_bytes(), self.year));
+        let times = self.time.into_iter().chain(parse_time_field(value, self.year));
         self.time = times.min_by_key(|time| time.resolution_ns);
     }
 

@@ -2,7 +2,9 @@
 
 use std::borrow::Cow;
 
-use raftlens_formats::internal::format::time::timestamps::{LogTime, parse_timestamp};
+use raftlens_formats::internal::format::time::timestamps::{
+    LogTime, parse_time_field, parse_timestamp,
+};
 
 use super::brackets::Pair;
 use super::json::JsonFields;
@@ -100,13 +102,13 @@ fn bare_message(fields: &[Pair<'_>]) -> Option<String> {
 
 fn time_of_fields(fields: &[Pair<'_>], year: u64) -> Option<LogTime> {
     let mut times = fields.iter().filter(|(key, _)| TIME_KEYS.contains(&&**key));
-    times.find_map(|(_, value)| parse_timestamp(value.as_bytes(), year))
+    times.find_map(|(_, value)| parse_time_field(value, year))
 }
 
 /// Returns the time of a JSON record, without parsing the fields after it.
 pub(crate) fn time_of_record(line: &str, year: u64) -> Option<LogTime> {
     let (_, time) = JsonFields::new(line).find(|(key, _)| TIME_KEYS.contains(&&**key))?;
-    parse_timestamp(time.as_bytes(), year)
+    parse_time_field(&time, year)
 }
 
 /// Returns the message of a line whose fields follow as JSON:

@@ -25,7 +25,7 @@ use crate::readers::syntax::brackets::Pair;
 use fields::Field;
 pub(crate) use plan::{PlanReader, is_plan};
 use raftlens_formats::internal::format::log_source::SkipCounts;
-use raftlens_formats::internal::format::time::timestamps::parse_timestamp;
+use raftlens_formats::internal::format::time::timestamps::parse_time_field;
 use raftlens_model::{NodeEvent, TraceSet};
 
 use record::{Record, continues, next_statement, take_fields};
@@ -87,8 +87,7 @@ impl Statements {
 
     fn try_add(&mut self, record: &Record<'_>, sql: &str, traces: &mut TraceSet) -> Option<()> {
         let took_ns = record.ns(Field::Took);
-        let logged =
-            parse_timestamp(record.text(Field::Time).as_bytes(), 1970).map(|log_time| log_time.ns);
+        let logged = parse_time_field(record.text(Field::Time), 1970).map(|log_time| log_time.ns);
         let logged = record.ended_ns.or(logged);
         // An excerpt of the log may lack the record's first line.
         let parse_step_start =

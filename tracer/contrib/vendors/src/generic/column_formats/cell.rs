@@ -1,5 +1,7 @@
 //! Parses a value whose meaning depends on the locale: a number with separators, or a numeric date.
 
+use raftlens_formats::internal::format::time::dates::is_year_ambiguous;
+
 /// The kind of a locale-dependent value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
@@ -72,12 +74,12 @@ impl<'a> Cell<'a> {
         let parts: [u32; 2] = [chunks.next()?.parse().ok()?, chunks.next()?.parse().ok()?];
         let last = chunks.next()?;
         let (year, rest) = last.split_at(last.bytes().take_while(u8::is_ascii_digit).count());
-        let century = match year.len() {
-            2 => 2000,
-            4 => 0,
+        let number: u32 = year.parse().ok()?;
+        let year = match year.len() {
+            2 if !is_year_ambiguous([parts[0], parts[1], number], separator) => 2000 + number,
+            4 => number,
             _ => return None,
         };
-        let year = century + year.parse::<u32>().ok()?;
         let is_day = |day, month| (1..=31).contains(&day) && (1..=12).contains(&month);
         let is_valid = [is_day(parts[0], parts[1]), is_day(parts[1], parts[0])];
         let form = Form::Date { parts, year, separator, rest };
