@@ -402,14 +402,21 @@ fn read_directory(
         let mut report = match read_partial(file, names, options) {
             Ok(report) => report,
             // A file without spans does not fail the others.
-            Err(error) => {
+            Err(error) if error.is::<Unrelated>() => {
                 note!("{}", error_chain(&error));
+                continue;
+            }
+            Err(error) => {
+                all.warnings.push(Warning::DamagedFile(error_chain(&error)));
                 continue;
             }
         };
         if let Some(error) = report.error.filter(|error| !error.is_unrelated()) {
             all.warnings.push(Warning::DamagedFile(format!("{file}: {error}")));
         }
+        let damage = report.warnings.iter().filter(|it| matches!(it, Warning::DamagedFile(_)));
+        all.warnings.extend(damage.map(|warning| warning.in_file(file)));
+
         all.format = all.format.or(report.format);
         if files.len() > 1 {
             deduplicator.filter(index, &mut report.traces);

@@ -1,6 +1,7 @@
 //! `raftlens convert`: output, messages and errors.
 
 use std::fs::{self, File};
+use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -121,6 +122,26 @@ fn conversion_losses_are_reported() {
     assert_eq!(summary["damage"], Json::Null);
     let output = convert(directory.path(), &["in.json", "-o", "out.otlp.json"]);
     assert_eq!(text(&output.stderr), "", "a lossless conversion is silent");
+}
+
+#[test]
+fn a_damaged_file_of_a_directory_is_an_error_without_partial() {
+    let mut packer = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+    packer.write_all(TRACE.as_bytes()).unwrap();
+    let packed = packer.finish().unwrap();
+
+    for damaged in [&TRACE.as_bytes()[..TRACE.len() - 40], &packed[..12], b"PK\x03\x04 and no more"]
+    {
+        let directory = directory();
+        fs::write(directory.path().join("damaged"), damaged).unwrap();
+
+        let refused = convert(directory.path(), &["."]);
+        assert_eq!((refused.status.code(), &refused.stdout[..]), (Some(1), &b""[..]));
+        assert!(text(&refused.stderr).contains("damaged"), "{}", text(&refused.stderr));
+
+        let partial = convert(directory.path(), &[".", "--partial"]);
+        assert_eq!(read(&partial.stdout[..]).unwrap().traces.spans.len(), 2);
+    }
 }
 
 #[test]

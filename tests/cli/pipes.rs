@@ -103,12 +103,12 @@ fn a_damaged_file_of_a_directory_is_named_and_the_others_are_read_medium_test() 
 
     // The intact start of the cut file counts too.
     assert_eq!(span_count(directory.path(), &["run"]), Some(9));
-    for subcommand in ["slow", "explain", "draw", "convert"] {
-        let (stdout, stderr) = run(directory.path(), &[subcommand, "run"], "");
-        assert!(stdout.contains("step") && stderr.contains("1.otlp.pb"), "{subcommand}: {stderr}");
+    for command in ["slow run", "explain run", "draw run", "convert run --partial"] {
+        let (stdout, stderr) = run(directory.path(), &Vec::from_iter(command.split(' ')), "");
+        assert!(stdout.contains("step") && stderr.contains("1.otlp.pb"), "{command}: {stderr}");
     }
 
-    for args in [&["slow", "run"][..], &["convert", "run", "-o", "all.otlp.pb"]] {
+    for args in [&["slow", "run"][..], &["convert", "run", "--partial", "-o", "all.otlp.pb"]] {
         let (json, _) = run(directory.path(), &[args, &["--json"]].concat(), "");
         assert!(json.contains("run/1.otlp.pb"), "{json}");
     }

@@ -189,6 +189,11 @@ fn read(args: &ConvertArgs, options: &InputOptions) -> Result<(TraceSet, ReadSum
             }
             None => {}
         }
+        summary.damage = summary
+            .damage
+            .take()
+            .or(damage_within(args, &report.warnings).with_context(|| source.clone())?);
+
         report.warnings.retain(|warning| is_single || !input::is_orphans(warning));
         for warning in &report.warnings {
             note!("{source}: {warning}");
@@ -208,6 +213,19 @@ fn read(args: &ConvertArgs, options: &InputOptions) -> Result<(TraceSet, ReadSum
     Ok((traces, ReadSummary { origin: fetching.origin, ..summary }))
 }
 
+/// Returns the first damage in a file of a directory or an archive. Without `--partial` that is an error,
+/// as it is for the file alone.
+fn damage_within(args: &ConvertArgs, warnings: &[Warning]) -> Result<Option<String>> {
+    for warning in warnings {
+        match warning {
+            Warning::DamagedFile(damage) if args.partial => return Ok(Some(damage.clone())),
+            Warning::DamagedFile(damage) => bail!("{damage}; --partial converts everything else"),
+            _ => {}
+        }
+    }
+    Ok(None)
+}
+
 pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     args.redaction.select();
     if args.is_for_script() {
@@ -222,6 +240,7 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
 
     let (report, sender) = match streamed::analyze(args, target, &options)? {
         Some(analysis) => {
+            damage_within(args, &analysis.anomalies())?;
             large_input::report(&analysis, &options);
             let sender = streamed::export(args, &analysis, target, &mut converted)?;
             let (format, warnings) = (analysis.format(), analysis.anomalies());
@@ -298,18 +317,15 @@ fn convert(
     let (selection, has_view) = (args.selection(&traces)?, args.has_view(target, &traces));
     let mut options = selection.options();
     options.origin.clone_from(origin);
-    options.redaction = redaction::selected();
+    // The spans have been redacted above.
+    options.redaction = Redaction::NONE;
 
     let analysis = (has_view || selection.slow.is_some())
         .then(|| Analysis::from_traces(traces.clone(), &options));
     converted.typical =
         analysis.iter().flat_map(|analysis| args.typical(target, analysis)).collect();
-    let selected = selection.for_export(
-        &mut traces,
-        analysis.as_ref(),
-        &converted.typical,
-        redaction::selected(),
-    );
+    let selected =
+        selection.for_export(&mut traces, analysis.as_ref(), &converted.typical, Redaction::NONE);
     if !selection.is_all() && selected.traces.is_empty() {
         bail!("{}", selection::why_empty(&selection, &traces));
     }

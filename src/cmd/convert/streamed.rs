@@ -19,7 +19,6 @@ use crate::cmd::send::JaegerSender;
 use crate::input::input_options::InputOptions;
 use crate::input::{large_input, selection};
 use crate::output::input_names::source_names;
-use crate::output::redaction;
 
 /// The most spans that wait for a request to be embedded in: a third of the default window.
 const MAX_HELD_SPANS: usize = 65_536;
@@ -72,8 +71,7 @@ pub(super) fn export(
 
     let traces = selected.as_ref().map(|selected| &selected.traces);
     converted.set_example(analysis, traces);
-    let mut annotator =
-        selected.as_ref().map(|slow| selection.annotator(slow, analysis, redaction::selected()));
+    let mut annotator = selected.as_ref().map(|slow| selection.annotator(slow, analysis));
     let mut convert = |mut chunk: TraceSet| {
         crate::input::logs::strip_details(&mut chunk);
         if let Some(annotator) = &mut annotator {

@@ -3,8 +3,8 @@
 //! An export has neither the typical requests nor the concurrent activity, so analyzing it again would
 //! give other causes. Its resources therefore have the attribute [`MARKER`], each exported request
 //! has its classification and its findings in attributes with the prefix [`PREFIX`], and the first and
-//! last also have the whole report as JSON. Strings survive every trace format, and each can be redacted
-//! by itself. A long one is split into [`parts`].
+//! last also have the whole report as JSON. Strings survive every trace format, and a long one is split
+//! into [`parts`]. They are redacted with their spans, by `redact/stored.rs` of the model.
 //!
 //! `show/export.rs` writes them, and `report/exports.rs` decides how much of them still applies.
 

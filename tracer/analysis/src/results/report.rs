@@ -3,7 +3,6 @@
 //! Facts are never gated: every population of requests has a [`Budget`], whether or not anything is
 //! wrong. A statistical test decides only what becomes a [`Finding`].
 
-use raftlens_model::redact::Redaction;
 use serde::{Deserialize, Serialize};
 
 use crate::results::budget::{Budget, Population};
@@ -43,14 +42,6 @@ impl Report {
     /// Returns the table by cause of a section, if it has one.
     pub fn cause_table(&self, section: Section) -> Option<&CauseTable> {
         self.causes.iter().find(|table| table.section == section)
-    }
-
-    pub(crate) fn redact(&mut self, redaction: Redaction) {
-        for name in self.causes.iter_mut().flat_map(|table| &mut table.largest_unexplained) {
-            *name = redaction.text(name).into_owned();
-        }
-        self.findings.iter_mut().for_each(|finding| finding.redact(redaction));
-        self.budgets.iter_mut().for_each(|budget| budget.redact(redaction));
     }
 }
 

@@ -4,7 +4,6 @@ use std::collections::{BTreeSet, HashSet};
 
 use foldhash::fast::RandomState;
 use raftlens_formats::internal::format::enclosed::parts;
-use raftlens_model::redact::Redaction;
 use raftlens_model::{Attribute, TraceId, TraceSet, Value, find};
 
 use crate::analysis::inputs::TraceIds;
@@ -29,14 +28,8 @@ pub struct Annotator<'a> {
 }
 
 impl<'a> Annotator<'a> {
-    pub(super) fn new(
-        exported: &'a TraceIds,
-        analysis: &'a Analysis,
-        redaction: Redaction,
-        has_report: bool,
-    ) -> Self {
-        let mut report = analysis.report().clone();
-        report.redact(redaction);
+    pub(super) fn new(exported: &'a TraceIds, analysis: &'a Analysis, has_report: bool) -> Self {
+        let report = analysis.report().clone();
         let sum = exported.iter().fold(0_u128, |sum, trace| sum.wrapping_add(trace.0));
 
         Annotator {

@@ -70,7 +70,7 @@ impl Selection {
         traces: &mut TraceSet,
         analysis: Option<&Analysis>,
         extra: &[TraceId],
-        redaction: Redaction,
+        _: Redaction,
     ) -> Selected {
         let mut selected = self.apply(traces, analysis);
         let (Some(_), Some(analysis)) = (self.slow, analysis) else { return selected };
@@ -78,21 +78,16 @@ impl Selection {
 
         // Findings in logs quote their lines, which are not exported.
         if analysis.logged_requests() == 0 {
-            self.annotator(&selected, analysis, redaction).annotate(traces);
+            self.annotator(&selected, analysis).annotate(traces);
         }
         selected
     }
 
     /// Returns what stores `analysis` in the `selected` traces.
-    pub fn annotator<'a>(
-        &self,
-        selected: &'a Selected,
-        analysis: &'a Analysis,
-        redaction: Redaction,
-    ) -> Annotator<'a> {
+    pub fn annotator<'a>(&self, selected: &'a Selected, analysis: &'a Analysis) -> Annotator<'a> {
         let cites_logs = analysis.report().findings.iter().any(|finding| finding.basis.is_logged());
         let has_report = self.trace_ids.is_empty() && self.services.is_empty() && !cites_logs;
-        Annotator::new(&selected.traces, analysis, redaction, has_report)
+        Annotator::new(&selected.traces, analysis, has_report)
     }
 
     pub fn apply(&self, traces: &TraceSet, analysis: Option<&Analysis>) -> Selected {

@@ -460,7 +460,7 @@ impl Inputs {
             LogSource { file, ..source }
         }));
 
-        self.warnings.extend(summary.warnings.iter().cloned());
+        self.warnings.extend(summary.warnings.iter().map(|warning| warning.in_file(&input.name)));
         let warnings =
             summary.warnings.into_iter().map(|warning| InputNote::Line(warning.to_string()));
         let notices = summary.notices.into_iter().map(|notice| match notice {

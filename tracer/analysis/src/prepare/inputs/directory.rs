@@ -1,7 +1,7 @@
 //! Finds the files of a directory that have traces, logs or metrics.
 
 use std::fs::{self, File};
-use std::io::BufReader;
+use std::io::{BufReader, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use raftlens_formats::internal::format;
@@ -27,14 +27,25 @@ impl Directory {
         let all = visible_files(directory)?;
         let total = all.len();
 
-        let (mut files, mut inferred) = (Vec::new(), Vec::new());
+        let (mut files, mut inferred, mut damaged) = (Vec::new(), Vec::new(), Vec::new());
         for path in all {
-            let Ok(file) = File::open(&path) else { continue };
-            let Ok(mut spans) =
-                format::stream_as(BufReader::new(file), format, ReadOptions::default())
-            else {
-                continue;
+            let file = match File::open(&path) {
+                Ok(file) => file,
+                Err(error) => {
+                    // A dangling link or a socket has no data to lose.
+                    damaged.extend((error.kind() == ErrorKind::PermissionDenied).then_some(path));
+                    continue;
+                }
             };
+            let mut spans =
+                match format::stream_as(BufReader::new(file), format, ReadOptions::default()) {
+                    Ok(spans) => spans,
+                    Err(error) => {
+                        // Reading it reports the damage.
+                        damaged.extend(error.is_loss().then_some(path));
+                        continue;
+                    }
+                };
 
             // A chosen format opens any file, so only reading it shows whether it has spans.
             if format.is_detected() && (spans.is_inferred() || spans.is_access_log()) {
@@ -48,6 +59,8 @@ impl Directory {
         if files.is_empty() {
             files = inferred;
         }
+        files.append(&mut damaged);
+
         let input = directory.display().to_string();
         if files.is_empty() {
             return Err(InputError::NoFiles { input, files: total });

@@ -179,12 +179,8 @@ impl Details {
         let rows = table.iter_mut().flat_map(|table| &mut table.rows).map(|(name, _)| name);
         rows.chain(parts.iter_mut().map(|part| &mut part.operation)).for_each(redact);
         for predicate in predicate.iter_mut().chain(also) {
-            // The key decides whether the value is a secret.
-            let text = redaction.text(&predicate.to_string()).into_owned();
             if let Test::Equals(value) = &mut predicate.test {
-                let redacted =
-                    text.strip_prefix(&predicate.key).and_then(|rest| rest.strip_prefix('='));
-                *value = redacted.unwrap_or(&text).to_owned();
+                *value = redaction.value(&predicate.key, value);
             }
         }
     }
