@@ -324,8 +324,7 @@ fn convert(
         .then(|| Analysis::from_traces(traces.clone(), &options));
     converted.typical =
         analysis.iter().flat_map(|analysis| args.typical(target, analysis)).collect();
-    let selected =
-        selection.for_export(&mut traces, analysis.as_ref(), &converted.typical, Redaction::NONE);
+    let selected = selection.for_export(&mut traces, analysis.as_ref(), &converted.typical);
     if !selection.is_all() && selected.traces.is_empty() {
         bail!("{}", selection::why_empty(&selection, &traces));
     }

@@ -17,7 +17,7 @@ use raftlens_viz::sequence::{self, Sequence};
 use super::faults::Fault;
 use super::incident::Incident;
 use super::index::Index;
-use crate::output::{self, MAX_PAGE_BYTES, redaction};
+use crate::output::{self, MAX_PAGE_BYTES};
 
 /// File name of the page that links to all other files.
 pub(crate) const INDEX: &str = "index.html";
@@ -80,8 +80,7 @@ pub(crate) fn write(
         slowest_reads(&analysis).chain(typical_traces(&analysis)).collect();
     extra.extend(incident.map(|incident| incident.read.trace_id));
     let mut exported = traces.clone();
-    let selected =
-        selection.for_export(&mut exported, Some(&analysis), &extra, redaction::selected());
+    let selected = selection.for_export(&mut exported, Some(&analysis), &extra);
     let mut slow = selected.only(JaegerExport::new(&exported, &analysis).traces);
     for span in &mut slow.spans {
         span.links.retain(|link| selected.traces.contains(&link.trace_id));

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use foldhash::fast::RandomState;
 use raftlens_model::internal::view::{Key, SpanView as _};
-use raftlens_model::redact::Redaction;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
 use crate::analysis::options::Options;
@@ -70,7 +69,6 @@ impl Selection {
         traces: &mut TraceSet,
         analysis: Option<&Analysis>,
         extra: &[TraceId],
-        _: Redaction,
     ) -> Selected {
         let mut selected = self.apply(traces, analysis);
         let (Some(_), Some(analysis)) = (self.slow, analysis) else { return selected };

@@ -5,10 +5,8 @@
 
 use std::net::SocketAddr;
 
-/// From this length on, in bytes, a lone word is a password: the minimum of NIST SP 800-63B.
-const MIN_LONE_WORD_BYTES: usize = 8;
-/// A text with letters and digits is a password from this length on, in bytes: the shortest that
-/// common policies allow.
+/// A lone word, or a text with letters and digits, is a password from this length on, in bytes: the shortest
+/// that common policies allow.
 const MIN_PASSWORD_BYTES: usize = 6;
 /// Longer runs of letters are generated; `characteristics` has 15.
 const MAX_WORD_BYTES: usize = 16;
@@ -42,7 +40,7 @@ pub(super) fn is_message(before: &str, rest: &str) -> bool {
     if !is_word(word) || is_field(before, after) {
         return false;
     }
-    word.len() < MIN_LONE_WORD_BYTES || goes_on(after)
+    word.len() < MIN_PASSWORD_BYTES || goes_on(after)
 }
 
 /// Whether the value of an `Authorization` header is a scheme and its credentials.

@@ -1,13 +1,18 @@
-//! Finds the credentials in Redis' `AUTH [user] password` and `HELLO 3 AUTH user password`.
+//! Finds the credentials in Redis' `AUTH [user] password`, `HELLO 3 AUTH user password` and
+//! `ACL SETUSER user >password`.
 
 use std::ops::Range;
 
 use super::prose;
 
-/// Returns the arguments of `AUTH`, if a text that is known to be a statement is that command.
+/// Returns the secret arguments of a text that is known to be a statement, if it is one of those commands.
 pub(super) fn in_statement(statement: &str) -> Option<Range<usize>> {
     // `MONITOR` and some clients quote each argument.
     let command = statement.trim_start_matches(['[', '"', '\'', ' ']);
+    if command.get(.."acl".len()).is_some_and(|name| name.eq_ignore_ascii_case("acl")) {
+        return statement.find('>').map(|rule| rule + 1..statement.len());
+    }
+
     let (name, rest) = command.split_at_checked("auth".len())?;
     if !name.eq_ignore_ascii_case("auth") {
         return None;

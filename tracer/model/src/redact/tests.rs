@@ -464,3 +464,12 @@ fn header_values_that_a_server_repeats_are_masked() {
     mask_echoes(&mut response, [&b"Bearer abc123def"[..], b"1"].into_iter());
     assert_eq!(response, b"tenant 1: unknown key *********");
 }
+
+#[test]
+fn a_lone_word_and_the_rule_of_a_redis_user_are_passwords() {
+    assert_eq!(Redaction::SECRETS.text("bad password: letmein"), "bad password: REDACTED");
+
+    let statement = Redaction::SECRETS.value("db.statement", "ACL SETUSER ann on >letmein ~* +get");
+    assert!(statement.starts_with("ACL SETUSER ann on >REDACTED"), "{statement}");
+    assert_eq!(Redaction::SECRETS.value("db.statement", "ACL WHOAMI"), "ACL WHOAMI");
+}
