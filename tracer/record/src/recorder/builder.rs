@@ -224,6 +224,9 @@ impl Builder {
     ///
     /// The default is 100, and unlimited for [`Reason::Manual`], [`Reason::Linked`] and
     /// [`Reason::Open`].
+    ///
+    /// It is an average, which operations and errors share: a rare one may borrow from the next seconds. A dump
+    /// counts the traces over a quota in `raftlens.dropped_traces`, except those of [`Reason::Baseline`].
     pub fn quota_per_second(mut self, reason: Reason, traces: Option<u32>) -> Self {
         self.quotas.insert(reason, traces);
         self

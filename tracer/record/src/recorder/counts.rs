@@ -54,6 +54,9 @@ pub(super) struct Counters {
     pub(super) entries_lost: Counter,
     pub(super) kept_without_room: Counter,
     pub(super) evicted: Counter,
+    /// The traces that a quota has refused, and those of them that a kept trace has then linked to.
+    pub(super) over_quota: Counter,
+    pub(super) kept_after_all: Counter,
     /// The traces and spans without room that a chart had admitted.
     pub(super) refusals_of_pool: Counter,
 }
@@ -73,6 +76,8 @@ impl Counters {
             entries_lost: Counter::default(),
             kept_without_room: Counter::default(),
             evicted: Counter::default(),
+            over_quota: Counter::default(),
+            kept_after_all: Counter::default(),
             refusals_of_pool: Counter::default(),
         }
     }
@@ -113,7 +118,7 @@ impl Counters {
         }
     }
 
-    /// Notes on the first span how many whole traces had no room, if any.
+    /// Notes on the first span how many whole traces were dropped, if any.
     pub(super) fn with_losses(&self, mut traces: TraceSet) -> TraceSet {
         let lost = self.uncollected() + self.evicted.get();
         let lost = lost.saturating_sub(self.lost_before_run.load(Ordering::Relaxed));
@@ -122,9 +127,11 @@ impl Counters {
         traces
     }
 
-    /// Returns the number of traces that never reached the collector, for lack of a block or of room in its queue.
+    /// Returns the number of traces that never reached the collector, for lack of a block, of quota or of room
+    /// in its queue.
     pub(super) fn uncollected(&self) -> u64 {
-        self.traces_without_room.get() + self.kept_without_room.get()
+        let over_quota = self.over_quota.get().saturating_sub(self.kept_after_all.get());
+        self.traces_without_room.get() + self.kept_without_room.get() + over_quota
     }
 
     /// Begins a run, whose recording says nothing of the earlier losses and sampling decisions.

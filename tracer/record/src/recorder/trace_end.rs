@@ -18,8 +18,9 @@ use crate::recorder::memory::pool::TraceEndHandler;
 use crate::recorder::memory::sync::Ordering;
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Recording;
+use crate::recorder::rules::class::TraceClass;
 use crate::recorder::rules::parked::BLOCKS_PER_SLOT;
-use crate::recorder::rules::reasons::{ATTACHED_SHIFT, Reason, Reasons, SHARED};
+use crate::recorder::rules::reasons::{ATTACHED_SHIFT, OVER_QUOTA, Reason, Reasons, SHARED};
 
 /// Maximum link depth followed from a kept trace: to the ReadIndex round that a read waited for,
 /// and to that round's own dependency.
@@ -133,7 +134,13 @@ impl Recording {
 
     /// Calls `act` with the word offset and tag of each entry in a block of a finished trace.
     #[inline(always)]
-    fn each_entry(&self, number: u32, root: u32, generation: u64, mut act: impl FnMut(usize, Tag)) {
+    pub(super) fn each_entry(
+        &self,
+        number: u32,
+        root: u32,
+        generation: u64,
+        mut act: impl FnMut(usize, Tag),
+    ) {
         let block = self.pool.block(number);
         let (generation, used) = if number == root {
             (generation, block.get(HEAD_USED) as usize)
@@ -189,10 +196,16 @@ impl Recording {
 
     #[inline]
     fn decide(&self, root: SpanRef, reasons: Reasons, list: usize) {
-        let admitted = self.quotas.admit(reasons);
+        let admitted = self.quotas.admit(reasons, || self.class_of(root.block()));
         let block = self.pool.block(root.block());
         if !admitted.is_empty() {
             return self.keep(root, admitted, MAX_LINK_DEPTH, list);
+        }
+
+        // The quota of normal traces is their sampling rate. Any other refusal is a loss.
+        if !reasons.is_empty() && reasons != Reasons::only(Reason::Baseline) {
+            block.word(HEAD_FLAGS).fetch_or(OVER_QUOTA, Ordering::Relaxed);
+            self.counters.over_quota.add();
         }
 
         self.counters.note_sampled_out();
@@ -253,10 +266,14 @@ impl Recording {
     /// Keeps the trace that contains `span` if it is parked, and returns whether it was.
     fn keep_parked(&self, span: SpanRef, steps: u32, list: usize) -> bool {
         let Some(block) = self.parked.take_trace_of(&self.pool, span) else { return false };
-        let admitted = self.quotas.admit(Reasons::only(Reason::Linked));
+        let admitted = self.quotas.admit(Reasons::only(Reason::Linked), || TraceClass::ANY);
+        let is_counted = self.pool.block(block).get(HEAD_FLAGS) & OVER_QUOTA != 0;
+
         if admitted.is_empty() {
+            self.counters.over_quota.add_many(u64::from(!is_counted));
             self.pool.recycle(block, list);
         } else {
+            self.counters.kept_after_all.add_many(u64::from(is_counted));
             self.keep(SpanRef(self.pool.block(block).get(HEAD_ROOT)), admitted, steps, list);
         }
         true

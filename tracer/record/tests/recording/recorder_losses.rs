@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use raftlens_model::TraceSet;
 use raftlens_model::internal::view::recorded::{Dropped, KEPT};
-use raftlens_record::recorder::{DumpTo, FlightRecorder};
+use raftlens_record::TraceContext;
+use raftlens_record::recorder::{DumpTo, FlightRecorder, Reason};
 use tracing::info_span;
 use tracing::subscriber::set_default;
 
@@ -92,4 +93,86 @@ fn a_dump_is_a_sample_once_a_rule_has_left_out_a_trace() {
 
     drop(info_span!("request"));
     assert!(is_sample(&dump(&recorder)));
+}
+
+/// Returns the number of traces that have a text, as a name or a value of a span or an event.
+fn examples(traces: &TraceSet, text: &str) -> usize {
+    traces.spans.iter().filter(|span| format!("{span:?}").contains(text)).count()
+}
+
+/// Ways to fail that tell a rare error from a flood; `None` is the rare one, and a flood has numbers.
+const FAILURES: [fn(Option<u32>); 6] = [
+    |flood| match flood {
+        Some(_) => drop(info_span!("get", error = true)),
+        None => drop(info_span!("rare", error = true)),
+    },
+    |flood| drop(info_span!("request", otel.name = flood.map_or("rare", |_| "get"), error = true)),
+    |flood| drop(info_span!("request", error = flood.map_or("rare", |_| "timeout"))),
+    |flood| {
+        let span = info_span!("request", "error.type" = tracing::field::Empty);
+        span.record("error.type", flood.map_or("rare", |_| "timeout"));
+    },
+    |flood| {
+        let _request = info_span!("request").entered();
+        match flood {
+            Some(order) => tracing::error!("order {order} has timed out"),
+            None => tracing::error!("rare"),
+        }
+    },
+    |flood| {
+        let name = flood.map_or("rare".to_owned(), |order| format!("GET /{order}"));
+        drop(info_span!("request", otel.name = name, "error.type" = flood.map_or(500, |_| 503)));
+    },
+];
+
+#[test]
+#[cfg_attr(miri, ignore = "it writes files")]
+fn a_flood_leaves_quota_for_another_error_and_its_losses_are_counted() {
+    for (case, fail) in FAILURES.into_iter().enumerate() {
+        let (recorder, _) = recorder(|builder| builder.quota_per_second(Reason::Error, Some(30)));
+        let _default = set_default(recorder.clone());
+
+        (0..300).for_each(|number| fail(Some(number)));
+        (0..3).for_each(|_| fail(None));
+
+        let traces = dump(&recorder);
+        assert_eq!(examples(&traces, "rare"), 3, "case {case}");
+        assert!(dropped(&traces) >= 200, "case {case}");
+        assert_eq!(traces.spans.len() as u32 + dropped(&traces), 303, "case {case}");
+    }
+}
+
+#[test]
+#[cfg_attr(miri, ignore = "it takes too long")]
+fn a_flood_does_not_evict_another_error() {
+    for (case, fail) in FAILURES.into_iter().enumerate() {
+        let (recorder, _) = recorder(|builder| {
+            builder.memory_bytes(SMALL_BYTES).quota_per_second(Reason::Error, None)
+        });
+        let _default = set_default(recorder.clone());
+
+        (0..3).for_each(|_| fail(None));
+        for number in 0..500 {
+            fail(Some(number));
+            if number % 10 == 0 {
+                recorder.poll();
+            }
+        }
+
+        assert_eq!(examples(&recorder.kept(), "rare"), 3, "case {case}");
+        assert!(recorder.counts().evicted > 100, "case {case}");
+    }
+}
+
+#[test]
+fn a_refused_trace_that_a_kept_one_links_to_is_no_loss() {
+    let (recorder, _) = recorder(|builder| builder.quota_per_second(Reason::Error, Some(0)));
+    let _default = set_default(recorder.clone());
+    let round = TraceContext::of(&info_span!("round", error = true)).unwrap();
+
+    recorder.keep_all_for(Duration::from_secs(60));
+    TraceContext::link(&info_span!("read"), round, "batch");
+
+    let traces = recorder.kept();
+    assert_eq!((count(&traces, "round"), dropped(&traces)), (1, 0));
 }

@@ -19,6 +19,7 @@ use crate::recorder::memory::copy::{copy_finished, copy_open, open_root};
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Recording;
 use crate::recorder::rules::RecentLatencies;
+use crate::recorder::rules::class::TraceClass;
 use crate::recorder::rules::kept::{KeptStore, KeptTrace, trace_set};
 use crate::recorder::rules::reasons::{Reason, Reasons};
 use crate::stopwatch::Stopwatch;
@@ -226,6 +227,12 @@ impl Collector {
                 addresses.push(copied.root.0);
             }
 
+            // A chart takes every trace.
+            let class = if recording.rules.is_for_chart {
+                TraceClass::ANY
+            } else {
+                recording.class_of(root)
+            };
             if self.span_sink.is_some() {
                 cells += recording.leave_backlog(root);
             }
@@ -242,7 +249,7 @@ impl Collector {
                 recording.counters.evicted.add();
             } else if !spans.is_empty() {
                 span_count += spans.len();
-                traces.push(kept(Decoder::reasons(&copied), spans));
+                traces.push(kept(Decoder::reasons(&copied), class, spans));
             }
 
             // Decoded, the backlog of a chart would take several times its memory.
@@ -325,7 +332,7 @@ fn open_trace(recording: &Recording, root_block: u32) -> Option<KeptTrace> {
     if let Some(waits_in) = waits_in {
         set(&mut root.attributes, WAITS_IN.into(), waits_in);
     }
-    Some(kept(Reasons::only(Reason::Open), spans))
+    Some(kept(Reasons::only(Reason::Open), TraceClass::ANY, spans))
 }
 
 /// Returns the most recently started open span, which shows where the trace is waiting.
@@ -333,11 +340,11 @@ fn innermost_open(spans: &[Span]) -> Option<&Span> {
     spans.iter().filter(|span| is_open(span)).max_by_key(|span| span.start_ns)
 }
 
-fn kept(reasons: Reasons, mut spans: Vec<Span>) -> KeptTrace {
+fn kept(reasons: Reasons, class: TraceClass, mut spans: Vec<Span>) -> KeptTrace {
     if let Some(root) = spans.first_mut() {
         let text = Value::Str(reasons.to_string().into());
         root.attributes.reserve_exact(1);
         set(&mut root.attributes, KEPT.into(), text);
     }
-    KeptTrace { reasons, spans }
+    KeptTrace { reasons, spans, class }
 }

@@ -1,6 +1,7 @@
 //! Reads the fields that `fields.rs` encoded: in place for the sampling rules, and into values when a
 //! trace is kept.
 
+use std::hash::{Hash, Hasher};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::recorder::memory::fields::{Type, payload_words};
@@ -44,6 +45,14 @@ impl EncodedField<'_> {
         let rest = self.payload.iter().flat_map(|word| word.load(Ordering::Relaxed).to_le_bytes());
         let bytes = inline.into_iter().chain(rest).take(length);
         bytes.map(|byte| byte.to_ascii_lowercase()).ne(lowercase.bytes())
+    }
+}
+
+/// Hashes the value alone.
+impl Hash for EncodedField<'_> {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        hasher.write_u64(self.head >> 8);
+        self.payload.iter().for_each(|word| hasher.write_u64(word.load(Ordering::Relaxed)));
     }
 }
 

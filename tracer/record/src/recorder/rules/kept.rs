@@ -1,7 +1,6 @@
 //! Kept traces: the queue to the collector, and the bounded store of decoded traces.
 
 use std::borrow::Borrow;
-use std::collections::VecDeque;
 use std::sync::Arc;
 
 use foldhash::HashMap;
@@ -13,6 +12,8 @@ use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, TraceId, TraceSe
 use crate::recorder::memory::block::HEAD_LIST;
 use crate::recorder::memory::pool::Pool;
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
+use crate::recorder::rules::class::TraceClass;
+use crate::recorder::rules::fair_queue::FairQueue;
 use crate::recorder::rules::outliers::outlier_threshold_ns;
 use crate::recorder::rules::reasons::{Reason, Reasons};
 
@@ -72,6 +73,7 @@ pub struct KeptTrace {
     pub reasons: Reasons,
     /// The spans, root first, followed by those of handed-off work.
     pub spans: Vec<Span>,
+    pub(crate) class: TraceClass,
 }
 
 impl KeptTrace {
@@ -131,22 +133,11 @@ struct Stored {
     trace: Arc<KeptTrace>,
 }
 
-/// The traces that are charged to one reason, oldest first.
+/// The traces that are charged to one reason.
 #[derive(Clone, Default)]
 struct Share {
-    traces: VecDeque<Stored>,
+    traces: FairQueue<Stored>,
     bytes: usize,
-}
-
-impl Share {
-    fn push(&mut self, stored: Stored) {
-        self.bytes += stored.bytes;
-        self.traces.push_back(stored);
-    }
-
-    fn remove(&mut self, index: usize) -> Option<Stored> {
-        self.traces.remove(index).inspect(|stored| self.bytes -= stored.bytes)
-    }
 }
 
 /// The most recently kept traces, bounded in bytes.
@@ -173,8 +164,8 @@ impl KeptStore {
         self.max_bytes = bytes;
     }
 
-    /// Adds a trace and returns the number evicted. Eviction takes the oldest trace of the reason
-    /// that uses the most bytes.
+    /// Adds a trace and returns the number evicted. Eviction takes from the reason that uses the most
+    /// bytes: the oldest trace of its most frequent operation and error.
     pub(crate) fn push(&mut self, trace: impl Into<Arc<KeptTrace>>) -> u64 {
         let trace: Arc<KeptTrace> = trace.into();
         let reason = trace.reasons.iter().next().unwrap_or(Reason::Baseline);
@@ -186,7 +177,7 @@ impl KeptStore {
 
         self.added += 1;
         let stored = Stored { number: self.added, bytes: trace.bytes(), trace };
-        self.by_reason[reason as usize].push(stored);
+        self.charge(reason, stored);
 
         // Never empty the store, however large the last trace is: a caller may be waiting for it.
         let mut evicted = 0;
@@ -196,14 +187,23 @@ impl KeptStore {
         evicted
     }
 
-    /// Removes the oldest trace of the largest share, and returns whether it has left the store.
+    fn charge(&mut self, reason: Reason, stored: Stored) {
+        let class = if reason.is_shared() { stored.trace.class } else { TraceClass::ANY };
+        let share = &mut self.by_reason[reason as usize];
+        share.bytes += stored.bytes;
+        share.traces.push(class, stored.number, stored);
+    }
+
+    /// Removes a trace of the largest share, and returns whether it has left the store.
     fn evict_or_spare(&mut self) -> bool {
         let Some(largest) =
             Reason::ALL.into_iter().max_by_key(|reason| self.by_reason[*reason as usize].bytes)
         else {
             return true;
         };
-        let Some(oldest) = self.by_reason[largest as usize].remove(0) else { return true };
+        let share = &mut self.by_reason[largest as usize];
+        let Some(oldest) = share.traces.pop() else { return true };
+        share.bytes -= oldest.bytes;
         if largest != Reason::Manual {
             return true;
         }
@@ -216,7 +216,7 @@ impl KeptStore {
             _ if oldest.trace.reasons.has(Reason::Error) => Reason::Error,
             _ => return true,
         };
-        self.by_reason[reason as usize].push(oldest);
+        self.charge(reason, oldest);
         false
     }
 
@@ -237,14 +237,14 @@ impl KeptStore {
                 .first()
                 .is_some_and(|span| (span.trace_id, span.span_id) == (trace, root))
         };
-        if let Some(index) = snapshots.traces.iter().position(matches) {
-            snapshots.remove(index);
+        if let Some(snapshot) = snapshots.traces.remove_if(matches) {
+            snapshots.bytes -= snapshot.bytes;
         }
     }
 
     /// Moves all traces in time, by a number of nanoseconds.
     pub(crate) fn shift(&mut self, by_ns: i64) {
-        for stored in self.by_reason.iter_mut().flat_map(|share| &mut share.traces) {
+        for stored in self.by_reason.iter_mut().flat_map(|share| share.traces.iter_mut()) {
             for span in &mut Arc::make_mut(&mut stored.trace).spans {
                 shift_span(span, by_ns);
             }
@@ -253,7 +253,7 @@ impl KeptStore {
 
     /// Returns the traces, oldest first.
     pub(crate) fn traces(&self) -> Vec<Arc<KeptTrace>> {
-        let mut all = Vec::from_iter(self.by_reason.iter().flat_map(|share| &share.traces));
+        let mut all = Vec::from_iter(self.by_reason.iter().flat_map(|share| share.traces.iter()));
         all.sort_by_key(|stored| stored.number);
         all.into_iter().map(|stored| Arc::clone(&stored.trace)).collect()
     }
@@ -289,7 +289,7 @@ mod tests {
 
     fn trace(reason: Reason, name: &str) -> KeptTrace {
         let span = Span { name: name.into(), ..Span::default() };
-        KeptTrace { reasons: Reasons::only(reason), spans: vec![span] }
+        KeptTrace { reasons: Reasons::only(reason), spans: vec![span], class: TraceClass::ANY }
     }
 
     #[test]

@@ -1,6 +1,8 @@
 //! The tail sampling rules, and their precomputed per-callsite thresholds.
 
 mod baseline;
+pub(crate) mod class;
+mod fair_queue;
 pub(crate) mod kept;
 mod outliers;
 pub(crate) mod parked;

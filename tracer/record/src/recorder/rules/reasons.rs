@@ -40,6 +40,12 @@ impl Reason {
         Reason::Open,
     ];
 
+    /// Whether operations and errors share the room of this reason. The traces of the others are equally wanted.
+    pub(crate) fn is_shared(self) -> bool {
+        use Reason::{Error, Flagged, Percentile, Slow, Stage};
+        matches!(self, Error | Flagged | Stage | Slow | Percentile)
+    }
+
     /// Its name: `manual`, `error`, `flagged`, `stage`, `slow`, `percentile`, `linked`, `baseline`
     /// or `open`.
     pub fn name(self) -> &'static str {
@@ -70,6 +76,8 @@ pub struct Reasons(u64);
 /// Flag: the context of one of the trace's spans was requested, so other traces may link to it.
 /// Shares a word with the reasons.
 pub(crate) const SHARED: u64 = 1 << 32;
+/// Flag: the trace has been counted as dropped over a quota.
+pub(crate) const OVER_QUOTA: u64 = 1 << 25;
 /// Flag: the trace's W3C trace flags are given, in the eight bits from [`TRACE_FLAGS_SHIFT`] on.
 pub(crate) const HAS_TRACE_FLAGS: u64 = 1 << 24;
 pub(crate) const TRACE_FLAGS_SHIFT: u32 = 16;

@@ -109,9 +109,11 @@ impl Rounds {
 
     fn write(&mut self, new: Unwritten, open: &[KeptTrace]) {
         let counters = &self.recorder.0.recording.counters;
-        let uncollected = counters.uncollected();
+
+        // The count falls if a refused trace is kept after all. An earlier file has counted that one.
+        let uncollected = counters.uncollected().max(self.uncollected);
         self.unwritten.append(new);
-        self.unwritten.dropped += uncollected.saturating_sub(self.uncollected);
+        self.unwritten.dropped += uncollected - self.uncollected;
         self.uncollected = uncollected;
         self.output.is_sample = counters.is_sample();
 
