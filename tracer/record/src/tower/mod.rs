@@ -21,6 +21,8 @@
 //! change what other services sample. A trace that starts in a flight recorder is `sampled`, as with
 //! OpenTelemetry's default sampler; otherwise a parent-based sampler downstream would record nothing.
 
+mod body;
+mod in_flight;
 mod propagation;
 mod spans;
 
@@ -28,40 +30,49 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use http::{Request, Response};
+use http_body::Body;
+use raftlens_model::SpanKind;
 use tower_layer::Layer;
 use tower_service::Service;
 use tracing::Instrument as _;
 
-use spans::{InFlight, client_span, server_span};
+pub use body::TracedBody;
+use in_flight::InFlight;
+use spans::{client_span, server_span};
 
 /// Records a server span `request` for each request, as the child of its `traceparent` header or as
 /// a new trace; never under the span of the accept loop.
 ///
 /// The span is exported as `GET /carts/{id}` in an axum 0.8 router, as `package.Service/Method` for
-/// gRPC, and otherwise as the method alone. It ends with the response headers. A 5xx status, a gRPC
-/// server error in those headers, a panic or cancellation marks it as failed.
+/// gRPC, and otherwise as the method alone. It ends with the response body. A 5xx status, a gRPC
+/// server error in the headers or trailers, an error of the body, a panic or cancellation marks it as failed.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ServerLayer;
 
 /// Records a client span `call` for each request, and sends `traceparent` and `tracestate`.
 ///
-/// A 4xx or 5xx status, any gRPC status but `OK`, a transport error or a panic marks it as failed.
+/// The span ends with the response body, or with the headers if the body is never read. A 4xx or 5xx
+/// status, any gRPC status but `OK`, an error of the transport or the body, or a panic marks it as failed.
 /// Cancellation does not. Its `url.full` has neither credentials nor the query.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ClientLayer;
 
-/// The service that [`ServerLayer`] and [`ClientLayer`] produce.
+/// The service that [`ServerLayer`] produces.
 #[derive(Clone, Debug)]
-pub struct Traced<S> {
-    inner: S,
-    is_server: bool,
-}
+pub struct TracedServer<S>(S);
+
+/// The service that [`ClientLayer`] produces.
+#[derive(Clone, Debug)]
+pub struct Traced<S>(S);
+
+type ResponseFuture<B, E> =
+    Pin<Box<dyn Future<Output = Result<Response<TracedBody<B>>, E>> + Send>>;
 
 impl<S> Layer<S> for ServerLayer {
-    type Service = Traced<S>;
+    type Service = TracedServer<S>;
 
-    fn layer(&self, inner: S) -> Traced<S> {
-        Traced { inner, is_server: true }
+    fn layer(&self, inner: S) -> TracedServer<S> {
+        TracedServer(inner)
     }
 }
 
@@ -69,7 +80,33 @@ impl<S> Layer<S> for ClientLayer {
     type Service = Traced<S>;
 
     fn layer(&self, inner: S) -> Traced<S> {
-        Traced { inner, is_server: false }
+        Traced(inner)
+    }
+}
+
+impl<S, RequestBody, ResponseBody> Service<Request<RequestBody>> for TracedServer<S>
+where
+    S: Service<Request<RequestBody>, Response = Response<ResponseBody>>,
+    S::Future: Send + 'static,
+    ResponseBody: Body,
+{
+    type Response = Response<TracedBody<ResponseBody>>;
+    type Error = S::Error;
+    type Future = ResponseFuture<ResponseBody, S::Error>;
+
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
+        self.0.poll_ready(context)
+    }
+
+    fn call(&mut self, request: Request<RequestBody>) -> Self::Future {
+        let span = server_span(&request);
+        propagation::extract(&span, request.headers());
+
+        let in_flight = InFlight::new(&span, SpanKind::Server, &request);
+        let response = span.in_scope(|| self.0.call(request)).instrument(span);
+
+        // A server drops an empty body without a poll, which is no cancellation.
+        Box::pin(async move { traced(response.await, in_flight, Body::is_end_stream) })
     }
 }
 
@@ -78,29 +115,40 @@ where
     S: Service<Request<RequestBody>, Response = Response<ResponseBody>>,
     S::Future: Send + 'static,
 {
-    type Response = S::Response;
+    type Response = Response<TracedBody<ResponseBody>>;
     type Error = S::Error;
-    type Future = Pin<Box<dyn Future<Output = Result<S::Response, S::Error>> + Send>>;
+    type Future = ResponseFuture<ResponseBody, S::Error>;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), S::Error>> {
-        self.inner.poll_ready(context)
+        self.0.poll_ready(context)
     }
 
     fn call(&mut self, mut request: Request<RequestBody>) -> Self::Future {
-        let span = if self.is_server { server_span(&request) } else { client_span(&request) };
-        if self.is_server {
-            propagation::extract(&span, request.headers());
-        } else {
-            propagation::inject(&span, request.headers_mut());
-        }
+        let span = client_span(&request);
+        propagation::inject(&span, request.headers_mut());
 
-        let in_flight = InFlight::new(&span, self.is_server);
-        let response = span.in_scope(|| self.inner.call(request)).instrument(span);
-        Box::pin(async move {
-            let result = response.await;
-            in_flight.finish(&result);
-            result
-        })
+        let in_flight = InFlight::new(&span, SpanKind::Client, &request);
+        let response = span.in_scope(|| self.0.call(request)).instrument(span);
+        Box::pin(async move { traced(response.await, in_flight, |_| false) })
+    }
+}
+
+/// Records the start of a response, and leaves the rest to its body.
+fn traced<B, E>(
+    result: Result<Response<B>, E>,
+    mut request: InFlight,
+    is_empty: fn(&B) -> bool,
+) -> Result<Response<TracedBody<B>>, E> {
+    match result {
+        Ok(response) => {
+            let request = request.on_headers(&response, is_empty(response.body()));
+            Ok(response.map(|body| TracedBody::new(body, request)))
+        }
+        Err(error) => {
+            request.on_error();
+            request.finish();
+            Err(error)
+        }
     }
 }
 
@@ -113,23 +161,22 @@ mod tests {
 
     use super::*;
     use crate::recorder::FlightRecorder;
-    use raftlens_model::SpanKind;
     use raftlens_model::internal::view::SpanView as _;
 
     /// Responds with the status in the request's body.
     struct Echo;
 
     impl Service<Request<u16>> for Echo {
-        type Response = Response<()>;
+        type Response = Response<String>;
         type Error = Infallible;
-        type Future = Ready<Result<Response<()>, Infallible>>;
+        type Future = Ready<Result<Response<String>, Infallible>>;
 
         fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
             Poll::Ready(Ok(()))
         }
 
         fn call(&mut self, request: Request<u16>) -> Self::Future {
-            ready(Ok(Response::builder().status(*request.body()).body(()).unwrap()))
+            ready(Ok(Response::builder().status(*request.body()).body(String::new()).unwrap()))
         }
     }
 
@@ -180,10 +227,15 @@ mod tests {
         for is_server in [false, true] {
             let request =
                 Request::post("/shop.Cart/Add").header("content-type", "application/grpc");
-            let response = Response::builder().header("grpc-status", "8").body(());
-            let start = if is_server { server_span } else { client_span };
+            let response = Response::builder().header("grpc-status", "8").body(()).unwrap();
+            let request = request.body(()).unwrap();
             let span = span_of(|| {
-                InFlight::new(&start(&request.body(()).unwrap()), is_server).finish(&response)
+                let in_flight = if is_server {
+                    InFlight::new(&server_span(&request), SpanKind::Server, &request)
+                } else {
+                    InFlight::new(&client_span(&request), SpanKind::Client, &request)
+                };
+                assert!(in_flight.on_headers(&response, false).is_none());
             });
 
             assert_eq!(span.has_failed(), !is_server);

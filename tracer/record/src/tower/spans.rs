@@ -1,12 +1,10 @@
-//! The names, attributes and status of HTTP and gRPC spans, by OpenTelemetry's semantic conventions.
+//! The names and attributes of HTTP and gRPC spans, by OpenTelemetry's semantic conventions.
 
 use std::fmt;
 
 use axum::extract::MatchedPath;
 use http::header::CONTENT_TYPE;
-use http::{Request, Response, Uri};
-use raftlens_model::SpanKind;
-use raftlens_model::internal::view::{GRPC_CODES, ResponseCode};
+use http::{Request, Uri};
 use tracing::field::{Empty, display};
 use tracing::{Span, info_span};
 
@@ -14,7 +12,7 @@ use tracing::{Span, info_span};
 const KNOWN_METHODS: [&str; 10] =
     ["CONNECT", "DELETE", "GET", "HEAD", "OPTIONS", "PATCH", "POST", "PUT", "QUERY", "TRACE"];
 /// The value of the conventions for an unknown method or error.
-const OTHER: &str = "_OTHER";
+pub(super) const OTHER: &str = "_OTHER";
 
 macro_rules! http_span {
     ($parent:expr, $name:literal, $kind:literal, $request:expr, $route:expr, $($more:tt)*) => {{
@@ -107,66 +105,5 @@ impl fmt::Display for FullUrl<'_> {
             write!(f, ":{port}")?;
         }
         f.write_str(uri.path())
-    }
-}
-
-/// Records the outcome of a request, also if it is dropped by a panic or by cancellation.
-pub(super) struct InFlight {
-    span: Span,
-    is_server: bool,
-    is_finished: bool,
-}
-
-impl InFlight {
-    pub(super) fn new(span: &Span, is_server: bool) -> InFlight {
-        InFlight { span: span.clone(), is_server, is_finished: false }
-    }
-
-    pub(super) fn finish<B, E>(mut self, result: &Result<Response<B>, E>) {
-        self.is_finished = true;
-        let Ok(response) = result else { return self.fail(OTHER) };
-
-        let status = response.status();
-        self.span.record("http.response.status_code", i64::from(status.as_u16()));
-
-        if let Some(error) = self.record_grpc_status(response) {
-            self.fail(error);
-        } else if self.is_error(ResponseCode::Http(status.as_u16().into())) {
-            self.fail(status.as_str());
-        }
-    }
-
-    /// Records the gRPC status in the response headers, and returns its name if it is an error.
-    fn record_grpc_status<B>(&self, response: &Response<B>) -> Option<&'static str> {
-        let code: u16 = response.headers().get("grpc-status")?.to_str().ok()?.parse().ok()?;
-        let name = GRPC_CODES.get(usize::from(code)).copied().unwrap_or(OTHER);
-        self.span.record("rpc.status_code", name);
-        self.span.record("rpc.grpc.status_code", i64::from(code));
-
-        self.is_error(ResponseCode::Grpc(name)).then_some(name)
-    }
-
-    fn is_error(&self, code: ResponseCode) -> bool {
-        code.is_error_of(if self.is_server { SpanKind::Server } else { SpanKind::Client })
-    }
-
-    fn fail(&self, error_type: &str) {
-        self.span.record("error.type", error_type);
-        self.span.record("otel.status_code", "ERROR");
-    }
-}
-
-impl Drop for InFlight {
-    fn drop(&mut self) {
-        if self.is_finished {
-            return;
-        }
-
-        // A client cancels on purpose, as with a hedged request.
-        if std::thread::panicking() {
-            self.fail("panic");
-        } else if self.is_server {
-            self.fail("cancelled");
-        }
     }
 }

@@ -47,3 +47,5 @@ mod simulated;
 mod soak;
 #[cfg(feature = "otel")]
 mod spans;
+#[cfg(feature = "tower")]
+mod tower_bodies;
