@@ -4,16 +4,16 @@
 use tracing::Span;
 
 use crate::context::TraceContext;
-#[cfg(feature = "otel")]
-use crate::otel::context as otel;
+#[cfg(feature = "otel-context")]
+use crate::otel_context as otel;
 #[cfg(feature = "recorder")]
 use crate::recorder;
 
 impl TraceContext {
     /// Returns the context of `span`, which need not have been entered.
     ///
-    /// Returns `None` if the span is disabled, or is recorded neither by a flight recorder nor by a
-    /// subscriber from `init`. A span that only another layer has enabled gives the context of its
+    /// Returns `None` if the span is disabled, or is recorded neither by a flight recorder nor, with the
+    /// feature `otel`, by `tracing-opentelemetry` 0.34. A span that only another layer has enabled gives the context of its
     /// nearest recorded ancestor. This call fixes the span's trace id, so call
     /// [`follow`](Self::follow) first.
     pub fn of(span: &Span) -> Option<TraceContext> {
@@ -21,22 +21,22 @@ impl TraceContext {
         if let Some(context) = recorder::context_of(span) {
             return Some(context);
         }
-        #[cfg(feature = "otel")]
+        #[cfg(feature = "otel-context")]
         return otel::context_of(span);
-        #[cfg(not(feature = "otel"))]
+        #[cfg(not(feature = "otel-context"))]
         None
     }
 
     /// Adds a link from `span` to the span that `from` names, which may have ended long ago or
     /// belong to another process. `kind` becomes the link's `link.kind`.
     pub fn link(span: &Span, from: TraceContext, kind: &str) {
-        #[cfg(all(feature = "recorder", feature = "otel"))]
+        #[cfg(all(feature = "recorder", feature = "otel-context"))]
         if recorder::link(span, from, kind) && !recorder::is_in_registry(span) {
             return;
         }
-        #[cfg(all(feature = "recorder", not(feature = "otel")))]
+        #[cfg(all(feature = "recorder", not(feature = "otel-context")))]
         recorder::link(span, from, kind);
-        #[cfg(feature = "otel")]
+        #[cfg(feature = "otel-context")]
         otel::link(span, from, kind);
     }
 
@@ -52,15 +52,15 @@ impl TraceContext {
     pub fn follow(span: &Span, from: TraceContext, kind: &str) -> bool {
         #[cfg(feature = "recorder")]
         if let Some(joined) = recorder::follow(span, from, kind) {
-            #[cfg(feature = "otel")]
+            #[cfg(feature = "otel-context")]
             if recorder::is_in_registry(span) {
                 otel::follow(span, from, kind);
             }
             return joined;
         }
-        #[cfg(feature = "otel")]
+        #[cfg(feature = "otel-context")]
         return otel::follow(span, from, kind);
-        #[cfg(not(feature = "otel"))]
+        #[cfg(not(feature = "otel-context"))]
         false
     }
 
@@ -71,15 +71,15 @@ impl TraceContext {
     pub fn continue_from(span: &Span, parent: TraceContext) -> bool {
         #[cfg(feature = "recorder")]
         if let Some(joined) = recorder::continue_from(span, parent) {
-            #[cfg(feature = "otel")]
+            #[cfg(feature = "otel-context")]
             if recorder::is_in_registry(span) {
                 otel::continue_from(span, parent);
             }
             return joined;
         }
-        #[cfg(feature = "otel")]
+        #[cfg(feature = "otel-context")]
         return otel::continue_from(span, parent);
-        #[cfg(not(feature = "otel"))]
+        #[cfg(not(feature = "otel-context"))]
         false
     }
 }

@@ -48,7 +48,7 @@ mod background;
 #[cfg(feature = "recorder")]
 pub(crate) mod clock;
 mod context;
-#[cfg(any(feature = "otel", feature = "recorder"))]
+#[cfg(any(feature = "otel-context", feature = "recorder"))]
 mod context_of_span;
 #[cfg(any(feature = "otel", feature = "recorder"))]
 mod fork;
@@ -56,6 +56,8 @@ mod fork;
 pub(crate) mod level;
 #[cfg(feature = "otel")]
 pub(crate) mod otel;
+#[cfg(feature = "otel-context")]
+mod otel_context;
 #[cfg(feature = "recorder")]
 mod otel_ids;
 #[cfg(feature = "recorder")]

@@ -7,7 +7,7 @@ use tracing::{Dispatch, Subscriber};
 use crate::context::TraceContext;
 
 /// Returns the span's OpenTelemetry context, if `dispatch` has such a layer. This fixes its ids.
-#[cfg(feature = "otel")]
+#[cfg(feature = "otel-context")]
 pub(crate) fn otel_context(id: &Id, dispatch: &Dispatch) -> Option<TraceContext> {
     use opentelemetry::trace::TraceContextExt as _;
     use raftlens_model::{SpanId, TraceId};
@@ -26,7 +26,7 @@ pub(crate) fn otel_context(id: &Id, dispatch: &Dispatch) -> Option<TraceContext>
 ///
 /// The layer's type depends on its subscriber and tracer, and the type that its crate downcasts to is
 /// private. So that type's id is taken from the crate's request to a subscriber that has nothing.
-#[cfg(feature = "otel")]
+#[cfg(feature = "otel-context")]
 pub(crate) fn has_otel_layer(subscriber: &dyn Subscriber) -> bool {
     use std::any::TypeId;
     use std::sync::{Arc, LazyLock, OnceLock};
@@ -72,14 +72,14 @@ pub(crate) fn has_otel_layer(subscriber: &dyn Subscriber) -> bool {
     LAYER_TYPE.is_some_and(|id| unsafe { subscriber.downcast_raw(id) }.is_some())
 }
 
-/// Without the feature `otel`, no such layer is known.
-#[cfg(not(feature = "otel"))]
+/// Without the feature `otel-context`, no such layer is known.
+#[cfg(not(feature = "otel-context"))]
 pub(crate) fn has_otel_layer(_: &dyn Subscriber) -> bool {
     false
 }
 
-/// Without the feature `otel`, no such layer is known.
-#[cfg(not(feature = "otel"))]
+/// Without the feature `otel-context`, no such layer is known.
+#[cfg(not(feature = "otel-context"))]
 pub(crate) fn otel_context(_: &Id, _: &Dispatch) -> Option<TraceContext> {
     None
 }

@@ -27,7 +27,6 @@ use raftlens_model::conventions::SERVICE_NAME;
 
 use super::pipeline::{Pipeline, Processor, Sink};
 use super::store::{FileSink, MemoryHandle, Store};
-use super::tracer::TypedTracer;
 use super::typed::TypedLayer;
 use crate::fork;
 use crate::resource_variables::resource_attributes;
@@ -201,7 +200,7 @@ impl Init {
             .build();
         // Thread ids, idle times and targets are a third of the bridge's cost and are not needed.
         // OpenTelemetry's own context is unused, because `tracing` tracks the current span.
-        let bridge = OpenTelemetryLayer::new(TypedTracer(provider.tracer_with_scope(scope)))
+        let bridge = OpenTelemetryLayer::new(provider.tracer_with_scope(scope))
             .with_location(true)
             .with_threads(false)
             .with_target(false)
@@ -210,7 +209,7 @@ impl Init {
         let memory = MemoryHandle(memory);
         let span_source = GuardSpanSource::Sdk(provider, level.clone());
         let guard = Guard { pipeline, span_source, memory, is_shut_down: false };
-        Ok((level, TypedLayer::default().and_then(bridge), guard))
+        Ok((level, TypedLayer::new(bridge), guard))
     }
 
     /// Builds a subscriber and installs it as the global default.

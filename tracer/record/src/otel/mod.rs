@@ -1,13 +1,12 @@
 //! Recording through OpenTelemetry. No other module of the crate depends on it.
 //!
 //! ```text
-//! tracing macros -> level.rs -> typed.rs -> tracing-opentelemetry -> tracer.rs (OpenTelemetry SDK)
+//! tracing macros -> level.rs -> typed.rs -> tracing-opentelemetry -> OpenTelemetry SDK
 //!                                                                        |
 //!                            file, memory (store.rs), OTLP (queue.rs) <- pipeline.rs (normalize.rs)
 //! ```
 
 mod builder;
-pub(crate) mod context;
 mod convert;
 #[cfg(feature = "otlp")]
 mod destination;
@@ -36,7 +35,6 @@ mod queue;
 mod service_queues;
 mod span_data;
 mod store;
-mod tracer;
 mod typed;
 #[cfg(feature = "recorder")]
 mod with_recorder;

@@ -4,7 +4,7 @@ use opentelemetry::trace::{Link, SpanContext, SpanId, TraceState};
 use opentelemetry::{KeyValue, Value};
 use opentelemetry_sdk::trace::SpanData;
 
-use super::context::FOLLOWS_AS;
+use crate::otel_context::FOLLOWS_AS;
 use crate::source_path::relative_to_crate;
 use raftlens_model::conventions::{FILE, LINK_KIND};
 

@@ -131,14 +131,14 @@ impl Admission {
 
 impl Recording {
     /// Whether a chart records a new span. One that `is_request` by its name is no part of the span around it.
-    /// A span of the direct API has no `attributes`.
+    /// `take_reserved` is the last resort of a span that has lost its draw.
     #[inline(never)]
     pub(super) fn admits(
         &self,
         thread: &Thread,
         (parent, callsite): (Parent, u32),
-        attributes: Option<&Attributes<'_>>,
         is_request: bool,
+        take_reserved: &mut dyn FnMut() -> bool,
     ) -> bool {
         self.collector_thread.restart_after_fork();
 
@@ -161,7 +161,7 @@ impl Recording {
             if is_root {
                 self.admission.note_unnamed_drop(callsite);
             }
-        } else if self.has_room_for(unit, callsite) || self.take_reserved(callsite, attributes) {
+        } else if self.has_room_for(unit, callsite) || take_reserved() {
             return true;
         }
 
@@ -206,7 +206,8 @@ impl Recording {
     }
 
     /// Takes a call that has lost its draw from the reserve of its name. Returns `false` if it must be dropped.
-    fn take_reserved(&self, callsite: u32, attributes: Option<&Attributes<'_>>) -> bool {
+    /// A span of the direct API has no `attributes`.
+    pub(super) fn take_reserved(&self, callsite: u32, attributes: Option<&Attributes<'_>>) -> bool {
         let Some(attributes) = attributes else {
             self.admission.note_unnamed_drop(callsite);
             return false;

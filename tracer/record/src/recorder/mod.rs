@@ -196,7 +196,7 @@ impl FlightRecorder {
     }
 
     /// Returns the kept traces that have not been taken or evicted, oldest first. Each root span
-    /// lists the reasons in `raftlens.kept`. If traces had no room, the first span counts them in
+    /// lists the reasons in `raftlens.kept`. If traces were dropped, the first span counts them in
     /// `raftlens.dropped_traces`.
     pub fn kept(&self) -> TraceSet {
         self.poll();
@@ -478,7 +478,7 @@ pub fn context_of(span: &tracing::Span) -> Option<TraceContext> {
 }
 
 /// Whether a span is in a registry, so that an OpenTelemetry layer may record it too.
-#[cfg(feature = "otel")]
+#[cfg(feature = "otel-context")]
 pub(crate) fn is_in_registry(span: &tracing::Span) -> bool {
     let has_lookup = |dispatch: &tracing::Dispatch| dispatch.is::<Lookup>();
     span.with_subscriber(|(_, dispatch)| has_lookup(dispatch)) == Some(true)

@@ -9,6 +9,7 @@ use tracing::Metadata;
 use tracing::span::Attributes;
 
 use crate::recorder::callsites;
+use crate::recorder::frontend::format_once;
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::CELL_WORDS;
 use crate::recorder::memory::claim::{Claim, ClaimError};
@@ -37,7 +38,9 @@ impl Recording {
         callsite: u32,
         visit: impl FnOnce(&mut Fields<'_>),
     ) -> SpanRef {
-        if self.rules.is_for_chart && !self.admits(thread, (parent, callsite), None, false) {
+        let take_reserved = &mut || self.take_reserved(callsite, None);
+        if self.rules.is_for_chart && !self.admits(thread, (parent, callsite), false, take_reserved)
+        {
             return SpanRef::NOTHING;
         }
 
@@ -59,12 +62,45 @@ impl Recording {
         let is_request =
             self.rules.request_spans.iter().any(|name| is_name_of(name, attributes.metadata()));
         let parent = if is_request { Parent::None } else { parent };
-        if self.rules.is_for_chart
-            && !self.admits(thread, (parent, callsite), Some(attributes), is_request)
-        {
+        if self.rules.is_for_chart {
+            return self.begin_for_chart(thread, (parent, callsite), attributes, is_request);
+        }
+        self.begin_admitted(thread, (parent, callsite), attributes)
+    }
+
+    /// Records a new span from a `tracing` macro, unless the chart is overloaded.
+    #[inline(never)]
+    fn begin_for_chart(
+        &self,
+        thread: &Thread,
+        (parent, callsite): (Parent, u32),
+        attributes: &Attributes<'_>,
+        is_request: bool,
+    ) -> SpanRef {
+        // The reserve goes by the text of the fields, which must not be formatted again for the span.
+        let mut reserved = None;
+        let take_reserved = &mut || {
+            reserved = format_once::span(attributes, true, |attributes, texts| {
+                texts.reuse();
+                let is_taken = self.take_reserved(callsite, Some(attributes));
+                is_taken.then(|| self.begin_admitted(thread, (parent, callsite), attributes))
+            });
+            reserved.is_some()
+        };
+
+        if !self.admits(thread, (parent, callsite), is_request, take_reserved) {
             return SpanRef::NOTHING;
         }
+        reserved.unwrap_or_else(|| self.begin_admitted(thread, (parent, callsite), attributes))
+    }
 
+    #[inline(always)]
+    fn begin_admitted(
+        &self,
+        thread: &Thread,
+        (parent, callsite): (Parent, u32),
+        attributes: &Attributes<'_>,
+    ) -> SpanRef {
         let leased = match parent {
             Parent::Span(parent) if !self.is_long_trace(parent) => {
                 self.leased_cells(thread, parent)

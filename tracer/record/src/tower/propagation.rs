@@ -26,8 +26,8 @@ pub(super) fn extract(span: &Span, headers: &HeaderMap) {
     if recorder::continue_from(span, parent) == Some(true) && !state.is_empty() {
         trace_states::set(span, &state);
     }
-    #[cfg(feature = "otel")]
-    crate::otel::context::continue_with_state(span, parent, &state);
+    #[cfg(feature = "otel-context")]
+    crate::otel_context::continue_with_state(span, parent, &state);
 }
 
 /// Joins the `tracestate` headers. If they are too long, it drops long entries, and then the last ones.
@@ -51,8 +51,8 @@ pub(super) fn inject(span: &Span, headers: &mut HeaderMap) {
     let Some(context) = TraceContext::of(span) else { return };
     let outgoing = trace_states::outgoing(span);
     // Beside the recorder, OpenTelemetry's sampler decides.
-    #[cfg(feature = "otel")]
-    let outgoing = crate::otel::context::outgoing(span).or(outgoing);
+    #[cfg(feature = "otel-context")]
+    let outgoing = crate::otel_context::outgoing(span).or(outgoing);
     let (flags, state) = outgoing.unwrap_or((context.flags, None));
 
     let parent = TraceContext { flags, ..context }.to_string();

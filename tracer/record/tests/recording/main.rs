@@ -5,6 +5,8 @@
 mod conformance;
 #[cfg(feature = "recorder")]
 mod flight_recorder;
+#[cfg(all(feature = "otel", feature = "recorder"))]
+mod format_once;
 #[cfg(feature = "otel")]
 mod handoffs;
 #[cfg(all(unix, feature = "otlp", feature = "recorder"))]

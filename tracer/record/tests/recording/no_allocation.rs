@@ -107,6 +107,31 @@ fn checking_error_fields_does_not_allocate() {
 }
 
 #[test]
+fn classifying_a_flood_of_errors_does_not_allocate() {
+    let recorder = FlightRecorder::builder().poll_every(None).build();
+    let fail = || {
+        let request = info_span!("request", otel.name = "GET /cart", "error.type" = "503");
+        request.in_scope(|| tracing::error!(error = %"timeout", "the call has failed"));
+    };
+
+    tracing::subscriber::with_default(recorder.clone(), || assert_eq!(allocations(fail), 0));
+    assert_eq!(recorder.counts().over_quota, [(Reason::Error, 1_100)]);
+}
+
+#[test]
+fn sharing_the_fields_with_a_logger_does_not_allocate() {
+    let recorder = FlightRecorder::builder().baseline_per_second(0).no_percentile().build();
+    let logger = || tracing_subscriber::fmt().with_writer(std::io::sink).finish();
+    let log = || {
+        let _request = info_span!("request").entered();
+        allocations(|| tracing::info!(key = %7, city = "Lisbon", "found {}", 1))
+    };
+
+    let of_logger = tracing::subscriber::with_default(logger(), log);
+    assert_eq!(tracing::subscriber::with_default(recorder.beside(logger()), log), of_logger);
+}
+
+#[test]
 fn an_exhausted_pool_does_not_allocate() {
     let recorder = FlightRecorder::builder().memory_bytes(0).build();
     tracing::subscriber::with_default(recorder.clone(), || {

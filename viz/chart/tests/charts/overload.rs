@@ -1,5 +1,6 @@
 //! A program that outruns its chart loses whole requests or subtrees, and the chart says how many.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use expect_test::expect;
@@ -115,7 +116,12 @@ fn rare_routes_of_a_busy_callsite_remain_and_only_the_busy_one_is_a_sample() {
     let outcome = run(|| {
         let _chart = small_chart();
         let serve = |method: &str, matched_path: &str| {
-            let method = format_args!("{method}");
+            // The reserve of a route goes by this text, and may not format it a second time.
+            let is_formatted = Cell::new(false);
+            let method = std::fmt::from_fn(|f| {
+                assert!(!is_formatted.replace(true), "formatted twice");
+                f.write_str(method)
+            });
             info_span!("request", ?method, matched_path).in_scope(|| drop(info_span!("query")));
         };
 

@@ -1,6 +1,9 @@
 //! A host whose `tracing` events go to a `log` logger gets the same records beside the README's chart.
 
-use tracing::field::Empty;
+use std::cell::Cell;
+use std::fmt;
+
+use tracing::field::{Empty, display};
 use tracing::{Level, Span, debug, debug_span, enabled, error, info, info_span, trace, warn};
 
 use super::{child, observe, run};
@@ -29,7 +32,23 @@ impl log::Log for Logger {
     fn flush(&self) {}
 }
 
+/// Like the result of itertools' `format`, it can be formatted only once.
+#[derive(Default)]
+struct SingleUse(Cell<bool>);
+
+impl fmt::Display for SingleUse {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        assert!(!self.0.replace(true), "formatted twice");
+        f.write_str("once")
+    }
+}
+
 fn program() {
+    // A chart records these fields too.
+    let call = info_span!("call", otel.name = %SingleUse::default(), rpc.method = Empty);
+    call.record("rpc.method", display(SingleUse::default()));
+    call.in_scope(|| warn!(rpc.service = %SingleUse::default()));
+
     let request = info_span!("request", path = "/a", user = Empty);
     request.in_scope(|| {
         error!(code = 7, "failed {}", 2);

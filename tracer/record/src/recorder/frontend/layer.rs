@@ -46,7 +46,7 @@ impl FlightRecorder {
     /// The recorder as a layer on a registry. Prefer [`install`](Self::install).
     ///
     /// A global filter limits it too. Without one it enables every level for the whole program, and
-    /// stderr says so once.
+    /// stderr says so once. Like any layer, it formats the fields itself, after or before the others.
     ///
     /// Beside a `tracing-opentelemetry` layer, and with the feature `otel`, the recorder uses that
     /// layer's trace and span ids, and [`TraceContext`](crate::TraceContext) acts on both. Add

@@ -15,9 +15,9 @@ use tracing_core::span::Current;
 
 use crate::recorder::FlightRecorder;
 use crate::recorder::callsites::{self, Callsite};
-use crate::recorder::frontend::log_records;
 use crate::recorder::frontend::lookup::Lookup;
 use crate::recorder::frontend::tee_policy::is_enabled_query;
+use crate::recorder::frontend::{format_once, log_records};
 use crate::recorder::memory::address::{LOCATION_BITS, SpanRef};
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Parent;
@@ -150,6 +150,19 @@ impl LogBridge {
         }
         Handle::of(explicit?).address()
     }
+
+    fn new_span_in_recorder(&self, attributes: &Attributes<'_>) -> Handle {
+        let parent = self
+            .parent(attributes.is_contextual(), attributes.parent())
+            .map_or(Parent::None, Parent::Span);
+        let span = thread::with(|thread| {
+            self.recorder().0.recording.begin_traced(thread, parent, attributes)
+        });
+        if span.is_nothing() {
+            return Handle::Dropped { callsite: callsites::number(attributes.metadata()) };
+        }
+        Handle::Recorded { span, is_silent: false }
+    }
 }
 
 impl Subscriber for LogBridge {
@@ -181,37 +194,37 @@ impl Subscriber for LogBridge {
 
     fn new_span(&self, attributes: &Attributes<'_>) -> Id {
         let metadata = attributes.metadata();
-        if LogBridge::is_logging() {
-            log_records::span_fields(metadata, attributes.is_empty(), &|visitor| {
-                attributes.record(visitor)
-            });
-        }
-        if !self.recorder().wants(metadata) {
-            return Handle::Logged { callsite: callsites::number(metadata) }.id();
-        }
+        let (is_logged, is_recorded) = (LogBridge::is_logging(), self.recorder().wants(metadata));
 
-        let parent = self
-            .parent(attributes.is_contextual(), attributes.parent())
-            .map_or(Parent::None, Parent::Span);
-        let span = thread::with(|thread| {
-            self.recorder().0.recording.begin_traced(thread, parent, attributes)
-        });
-        if span.is_nothing() {
-            return Handle::Dropped { callsite: callsites::number(metadata) }.id();
-        }
-        Handle::Recorded { span, is_silent: false }.id()
+        format_once::span(attributes, is_logged && is_recorded, |attributes, texts| {
+            if is_logged {
+                log_records::span_fields(metadata, attributes.is_empty(), &|visitor| {
+                    attributes.record(visitor)
+                });
+            }
+            if !is_recorded {
+                return Handle::Logged { callsite: callsites::number(metadata) }.id();
+            }
+            texts.reuse();
+            self.new_span_in_recorder(attributes).id()
+        })
     }
 
     fn record(&self, id: &Id, values: &Record<'_>) {
         let handle = Handle::of(id);
-        if let Some(span) = handle.address() {
-            self.recorder().record(&span.id(), values);
-        }
-        if let Some(callsite) = self.logged_callsite(handle) {
-            log_records::span_fields(callsite, values.is_empty(), &|visitor| {
-                values.record(visitor)
-            });
-        }
+        let (logged, recorded) = (self.logged_callsite(handle), handle.address());
+
+        format_once::record(values, logged.is_some() && recorded.is_some(), |values, texts| {
+            if let Some(callsite) = logged {
+                log_records::span_fields(callsite, values.is_empty(), &|visitor| {
+                    values.record(visitor)
+                });
+            }
+            texts.reuse();
+            if let Some(span) = recorded {
+                self.recorder().record(&span.id(), values);
+            }
+        });
     }
 
     fn record_follows_from(&self, id: &Id, follows: &Id) {
@@ -221,14 +234,19 @@ impl Subscriber for LogBridge {
     }
 
     fn event(&self, event: &Event<'_>) {
-        if LogBridge::is_logging() {
-            log_records::event(event);
-        }
-        if self.recorder().wants(event.metadata())
-            && let Some(span) = self.parent(event.is_contextual(), event.parent())
-        {
-            thread::with(|thread| self.recorder().0.recording.event_in(thread, span, event));
-        }
+        let is_logged = LogBridge::is_logging();
+        let span = self.parent(event.is_contextual(), event.parent());
+        let span = span.filter(|_| self.recorder().wants(event.metadata()));
+
+        format_once::event(event, is_logged && span.is_some(), |event, texts| {
+            if is_logged {
+                log_records::event(event);
+            }
+            texts.reuse();
+            if let Some(span) = span {
+                thread::with(|thread| self.recorder().0.recording.event_in(thread, span, event));
+            }
+        });
     }
 
     // The records are written outside the span, so that their time is not part of a poll.

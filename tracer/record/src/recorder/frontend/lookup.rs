@@ -45,7 +45,7 @@ impl Lookup {
 
     /// Returns the subscriber, if it may have an OpenTelemetry layer.
     pub(crate) fn dispatch(&self) -> Option<Dispatch> {
-        self.dispatch.get().filter(|_| cfg!(feature = "otel"))?.upgrade()
+        self.dispatch.get().filter(|_| cfg!(feature = "otel-context"))?.upgrade()
     }
 
     pub(crate) fn find(&self, dispatch: &Dispatch, id: &Id) -> Option<SpanRef> {

@@ -48,13 +48,13 @@ impl FlightRecorder {
     /// `enabled!` and downcasts are its own. Within the recorder's level and filter, these are recorded:
     ///
     /// - the spans that `logger` enables, and the `tracing` events that all its filters enable;
-    /// - whatever its filters say, the requested spans: those named `raft.*`, those of the tower layers,
+    /// - whatever its filters say, the requested spans: those of a Raft store, those of the tower layers,
     ///   and those named in [`keep_slower_than`](crate::recorder::Builder::keep_slower_than) or
     ///   [`request_span`](crate::recorder::Builder::request_span);
     /// - likewise, the callsites of [`also_record`](crate::recorder::Builder::also_record).
     ///
-    /// Their fields are formatted a second time. A value that allows only one, such as that of itertools'
-    /// `format`, then panics: exclude its callsite with [`filter`](crate::recorder::Builder::filter).
+    /// The recorder copies the text of a field as `logger` formats it, and formats only those that `logger` does
+    /// not. A `&dyn Error` is the exception: `logger` may downcast it, so each side displays the error itself.
     ///
     /// A requested span is enabled, so its fields are evaluated, and its `or_current()` returns itself.
     /// If `logger` disables it, it is never `Span::current()`, so record fields on its own handle.

@@ -22,14 +22,13 @@ use tracing_subscriber::Registry;
 use crate::recorder::FlightRecorder;
 use crate::recorder::frontend::direct::ReadContext;
 use crate::recorder::frontend::listener::SpanListener;
-use crate::recorder::frontend::log_level;
 use crate::recorder::frontend::lookup::Lookup;
-use crate::recorder::frontend::tee_event::forward_with_parent;
 use crate::recorder::frontend::tee_ids::{
     Dropped, IdTable, Placeholders, Removed, SpanIds, SyntheticIds,
 };
 use crate::recorder::frontend::tee_logger::{Logger, Route};
 use crate::recorder::frontend::tee_policy::{Policy, Scope};
+use crate::recorder::frontend::{format_once, log_level, value_set};
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::thread;
 use crate::recorder::recording::{Parent, Recording};
@@ -199,6 +198,19 @@ impl<S: Subscriber> Tee<S> {
         self.logger.route(metadata).has(Route::ADDED)
     }
 
+    /// Gives an event to the logger. Returns `false` if a filter rejects it by its fields.
+    fn event_in_logger(&self, event: &Event<'_>) -> bool {
+        let logger = &self.logger.subscriber;
+        let send = |event: &Event<'_>| logger.event_enabled(event).then(|| logger.event(event));
+
+        match event.parent().map(|parent| self.resolve(parent).logger) {
+            Some(parent) if parent.as_ref() != event.parent() => {
+                value_set::with_parent(event, parent, send).is_some()
+            }
+            _ => send(event).is_some(),
+        }
+    }
+
     /// Records an event, or only keeps its trace if it is an error that the recorder does not record.
     fn event_in_recorder(&self, event: &Event<'_>, is_recorded: bool) {
         let recording = self.recording();
@@ -270,11 +282,16 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         let metadata = attributes.metadata();
         let route = self.logger.route(metadata);
 
-        // The logger goes first: formatting a field for the recorder may log, and disturb its filters.
-        let is_logged = self.logger.takes(metadata, route);
-        let logger = is_logged.then(|| self.new_span_in_logger(attributes));
         let is_recorded = self.policy.records(metadata, route);
-        let address = is_recorded.then(|| self.new_span_in_recorder(attributes));
+        let is_logged = self.logger.takes(metadata, route);
+
+        // The logger goes first: formatting a field for the recorder may log, and disturb its filters.
+        let (logger, address) =
+            format_once::span(attributes, is_logged && is_recorded, |attributes, texts| {
+                let logger = is_logged.then(|| self.new_span_in_logger(attributes));
+                texts.reuse();
+                (logger, is_recorded.then(|| self.new_span_in_recorder(attributes)))
+            });
 
         let id = match logger {
             None if route.has(Route::INTERNAL) && !is_recorded => self.synthetic.inert(),
@@ -302,15 +319,20 @@ impl<S: Subscriber> Subscriber for Tee<S> {
 
     fn record(&self, id: &Id, values: &Record<'_>) {
         let span = self.resolve(id);
-        if let Some(id) = &span.logger {
-            self.logger.subscriber.record(id, values);
-        }
 
         // The fields of an alias are those of the logger's span.
-        let is_alias = span.logger.is_some_and(|logger| logger != *id);
-        if let Some(address) = span.address.filter(|_| !is_alias) {
-            thread::with(|thread| self.recording().record(thread, address, values));
-        }
+        let is_alias = span.logger.as_ref().is_some_and(|logger| logger != id);
+        let address = span.address.filter(|_| !is_alias);
+
+        format_once::record(values, span.logger.is_some() && address.is_some(), |values, texts| {
+            if let Some(id) = &span.logger {
+                self.logger.subscriber.record(id, values);
+            }
+            texts.reuse();
+            if let Some(address) = address {
+                thread::with(|thread| self.recording().record(thread, address, values));
+            }
+        });
     }
 
     fn record_follows_from(&self, id: &Id, follows: &Id) {
@@ -333,21 +355,19 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         let metadata = event.metadata();
         let route = self.logger.route(metadata);
 
-        let logger = &self.logger.subscriber;
-        if self.logger.takes(metadata, route) {
-            match event.parent().map(|parent| self.resolve(parent).logger) {
-                Some(parent) if parent.as_ref() != event.parent() => {
-                    forward_with_parent(event, parent, logger);
-                }
-                _ if logger.event_enabled(event) => logger.event(event),
-                // A filter has rejected it by its fields.
-                _ if !route.has(Route::ADDED) => return,
-                _ => {}
-            }
-        }
+        let is_recorded = self.policy.records(metadata, route);
+        let is_logged = self.logger.takes(metadata, route);
 
-        self.notify(|listener| listener.event(event));
-        self.event_in_recorder(event, self.policy.records(metadata, route));
+        format_once::event(event, is_logged && is_recorded, |shared, texts| {
+            if is_logged && !self.event_in_logger(shared) && !route.has(Route::ADDED) {
+                return;
+            }
+            texts.reuse();
+
+            // A listener parses the values of its library, and needs them whole.
+            self.notify(|listener| listener.event(event));
+            self.event_in_recorder(shared, is_recorded);
+        });
     }
 
     fn enter(&self, id: &Id) {

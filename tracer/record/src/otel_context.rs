@@ -15,7 +15,7 @@ use raftlens_model::{SpanId, TraceId};
 
 /// Marks a span's parent as a handoff of the given kind. The pipeline replaces both with a link
 /// before export.
-pub(super) const FOLLOWS_AS: &str = "raftlens.follows_as";
+pub(crate) const FOLLOWS_AS: &str = "raftlens.follows_as";
 
 /// Returns the context of `span`; see [`TraceContext::of`].
 pub(crate) fn context_of(span: &Span) -> Option<TraceContext> {
