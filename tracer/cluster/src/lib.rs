@@ -30,7 +30,7 @@
 //! | delay a link, or slow a disk | [`Cluster::delay_link`], [`Cluster::slow_disk`] |
 //! | find or move the leader | [`Cluster::leader`], [`Cluster::transfer_leader`] |
 //! | stop or restart a node | [`Cluster::stop_store`], [`Cluster::restart_store`] |
-//! | record only with the program's own subscriber | [`tracer`] |
+//! | record only with the program's own subscriber | `tracer`, with the default feature `otel` |
 //! | store the data on disk | the feature `rocksdb`; without it, the data directory holds only the recording |
 //! | explain a run that crashed or was killed | `raftlens slow data/recording`; see [`start`] |
 
@@ -44,6 +44,7 @@ mod recording;
 mod traced;
 
 pub use file::save;
+#[cfg(feature = "otel")]
 pub use propagation::tracer;
 pub use raftlens_core as store;
 #[doc(no_inline)]

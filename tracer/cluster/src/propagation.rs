@@ -16,7 +16,7 @@ use crate::host::Host;
 const KEPT_CONTEXTS: usize = 1 << 18;
 
 /// Returns the value of `ClusterConfig::tracer` for a program that installs its own subscriber: a flight
-/// recorder, or the OpenTelemetry layer of `raftlens_record::init`.
+/// recorder, or a layer of `tracing-opentelemetry` 0.34.
 ///
 /// Without it, the trace of a read ends at `route`, because no context reaches the Raft thread.
 ///
@@ -24,7 +24,14 @@ const KEPT_CONTEXTS: usize = 1 << 18;
 /// let mut config = raftlens_cluster::ClusterConfig::new("data", Vec::new());
 /// config.tracer = raftlens_cluster::tracer();
 /// ```
+// Without the feature, it would compile below OpenTelemetry and silently pass no context.
+#[cfg(feature = "otel")]
 pub fn tracer() -> Tracer {
+    default_subscriber_tracer()
+}
+
+/// Returns the tracer of a cluster whose spans go to the default subscriber.
+pub(crate) fn default_subscriber_tracer() -> Tracer {
     Tracer::new(RecordedIds)
 }
 

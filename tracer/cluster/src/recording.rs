@@ -12,7 +12,7 @@ use tracing::level_filters::LevelFilter;
 use tracing::subscriber::NoSubscriber;
 
 use crate::host::Host;
-use crate::propagation::{tee_tracer, tracer};
+use crate::propagation::{default_subscriber_tracer, tee_tracer};
 
 /// The recorder's memory budget, in bytes. Finished traces get 3/8 of it, which is taken as they come.
 const MEMORY_BYTES: usize = 256 << 20;
@@ -38,7 +38,10 @@ impl Recording {
         // In a program without a subscriber, the recorder becomes that, and so has the program's spans too.
         if let Some(recorder) = global_recorder(&host) {
             if !IS_GLOBAL_IN_USE.swap(true, Ordering::AcqRel) {
-                return (Recording { recorder, is_global: true, writer: None }, tracer());
+                return (
+                    Recording { recorder, is_global: true, writer: None },
+                    default_subscriber_tracer(),
+                );
             }
 
             // Another cluster has that recorder, and must not get the spans of this one.
