@@ -38,6 +38,21 @@ impl<S: Subscriber> Layer<S> for Names {
 }
 
 #[test]
+fn the_stage_names_of_tikv_are_recorded_without_a_logger() {
+    let recorder = recorder();
+    let subscriber = recorder.beside(tracing::subscriber::NoSubscriber::new());
+    tracing::subscriber::with_default(subscriber, || {
+        let _read = info_span!("async_snapshot").entered();
+        drop(info_span!("route"));
+        info_span!("propose").in_scope(|| drop((info_span!("inspect"), info_span!("other"))));
+        drop(info_span!("apply_reads"));
+    });
+
+    let names = Vec::from_iter(recorder.kept().spans.iter().map(|span| span.name.to_string()));
+    assert_eq!(names, ["async_snapshot", "route", "propose", "inspect", "apply_reads"]);
+}
+
+#[test]
 fn in_a_tee_each_side_has_its_own_level() {
     let (recorder, names) = (recorder(), Names::default());
     let other = tracing_subscriber::registry().with(names.clone()).with(LevelFilter::WARN);

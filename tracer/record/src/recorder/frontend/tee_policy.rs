@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use raftlens_model::internal::read_stages::StageRole;
 use tracing::Metadata;
 use tracing::level_filters::LevelFilter;
 use tracing::subscriber::Interest;
@@ -17,6 +18,14 @@ use crate::warn::warn;
 const TEE_WARNING: &str = "`tee` enables spans and events that the logger has turned off. Their \
     fields are evaluated and recorded, `Span::current()` and `or_current()` may return such spans, and \
     `init()` raises the level of `log`. Use `install` or `beside` to avoid that";
+
+/// The spans of a read and a write in a store with TiKV's names.
+const STAGE_REQUESTS: [&str; 2] = ["async_snapshot", "async_write"];
+/// The spans of such a store that the analysis reads, besides its requests and the stages of a read.
+const OTHER_STAGES: [&str; 4] = ["step", "collect_ready", "on_persisted", "answer_write"];
+
+/// Whether the process has one of [`STAGE_REQUESTS`]. The other names are common words, and count only then.
+static HAS_STAGES: AtomicBool = AtomicBool::new(false);
 
 /// The callsites that the recorder records, besides those that the program has requested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -138,7 +147,22 @@ impl Policy {
         let is_named =
             rules.limits.contains_key(name) || rules.request_spans.iter().any(|it| it == name);
         let is_of_tower = metadata.target().starts_with("raftlens_record::");
-        is_raft_span(metadata) || metadata.is_span() && (is_named || is_of_tower)
+        is_raft_span(metadata)
+            || metadata.is_span() && (is_named || is_of_tower || self.is_stage(name))
+    }
+
+    /// Whether a span name is a stage of a store with TiKV's names.
+    fn is_stage(&self, name: &str) -> bool {
+        if !STAGE_REQUESTS.contains(&name) {
+            let has_name = StageRole::of(name).is_some() || OTHER_STAGES.contains(&name);
+            return has_name && HAS_STAGES.load(Ordering::Relaxed);
+        }
+
+        // A stage may have run before the first request did.
+        if !HAS_STAGES.swap(true, Ordering::Relaxed) {
+            self.recorder.rebuild_interest_soon();
+        }
+        true
     }
 }
 
