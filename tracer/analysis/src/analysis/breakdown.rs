@@ -204,6 +204,8 @@ pub struct CauseSearch {
     pub compared: Option<u64>,
     /// The number of findings that were omitted because they restate those on Raft reads.
     pub explained_by_reads: u64,
+    /// The number of compared requests with a slow Raft read or write that has a specific verdict.
+    pub(crate) with_judged_reads: u64,
     /// The slow thresholds, the operation with the most slow requests first.
     pub thresholds: Vec<RequestLimit>,
     /// The error messages that the baseline lacks, most frequent first.

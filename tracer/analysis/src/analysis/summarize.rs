@@ -149,6 +149,7 @@ fn search(found: &Reasons) -> CauseSearch {
         sampled_traces: found.sampled,
         compared: found.compared,
         explained_by_reads: found.explained_by_reads,
+        with_judged_reads: found.with_judged_reads,
         thresholds: found.limits.clone(),
         new_errors: found.new_errors.clone(),
         failures: found.failures.clone(),

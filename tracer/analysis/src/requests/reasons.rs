@@ -30,6 +30,9 @@ pub struct Reasons {
     pub compared: Option<u64>,
     /// The number of findings that were omitted because they restate the verdicts on Raft reads.
     pub explained_by_reads: u64,
+    /// The number of compared requests with a slow Raft read or write that has a specific verdict.
+    #[serde(skip)]
+    pub with_judged_reads: u64,
     /// The thresholds, the operation with the most slow requests first.
     pub limits: Vec<RequestLimit>,
     /// The findings by excess time. Those that are chronic or already in the baseline come last.

@@ -339,6 +339,12 @@ impl PathTotals {
     pub fn reasons(&self) -> &Reasons {
         self.reasons.get_or_init(|| {
             let mut reasons = self.services.analyze(&self.search);
+            if !self.search.judged_reads.is_empty() {
+                let sample = self.services.sampled_traces();
+                let judged =
+                    self.search.judged_reads.iter().filter(|trace| sample.contains(*trace));
+                reasons.with_judged_reads = judged.count() as u64;
+            }
             if reasons.budget.is_tail_sampled || reasons.budget.has_baseline {
                 return reasons;
             }

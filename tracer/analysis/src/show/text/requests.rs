@@ -7,6 +7,7 @@ use crate::results::figures::{count, duration};
 use crate::results::label::FindingLabel;
 use crate::results::parts::joined_rows;
 use crate::show::document::Document;
+use crate::tuning::TUNING;
 
 /// The lines in which the counts and the three tables end: a terminal of the classic size.
 const TABLE_LINES: usize = 25;
@@ -43,7 +44,7 @@ impl Text<'_> {
             }
             None => return,
         };
-        let waited_for_store = search.explained_by_reads > 0 && found.is_empty();
+        let waited_for_store = found.is_empty() && self.has_waited_for_store(budget);
         self.tables(document, budget, waited_for_store, self.table_size(document, budget));
 
         // Repairs change the figures, so they follow the tables at once.
@@ -62,6 +63,19 @@ impl Text<'_> {
         }
         findings::sample_notes(document, search);
         self.request_details(document, budget);
+    }
+
+    /// Whether the findings on a Raft store explain most of the slow requests, and most of their lost time.
+    fn has_waited_for_store(&self, budget: &Budget) -> bool {
+        let search = &self.analysis.breakdown().requests.search;
+        if search.explained_by_reads > 0 {
+            return true;
+        }
+
+        let of_store = self.findings_of(Section::Store);
+        let explained_ns: u64 = of_store.iter().map(|finding| finding.impact.excess_ns).sum();
+        let is_most = |part: u64, all: u64| all > 0 && part as f64 >= all as f64 * TUNING.agreement;
+        is_most(search.with_judged_reads, budget.slow) && is_most(explained_ns, budget.excess_ns)
     }
 
     /// Returns the size of the tables: what the user asked for, or else the largest that fits.
@@ -123,7 +137,12 @@ impl Text<'_> {
             if budget.has_baseline {
                 document.blank().paragraph("There is no new finding against the baseline.");
             } else if by_cause.is_some() && budget.slow > 0 {
-                document.blank().paragraph("There is no finding: the traces do not show why.");
+                let has_others = report.findings.len() > found.len();
+                document.blank().paragraph(if has_others {
+                    "These requests have no finding of their own."
+                } else {
+                    "There is no finding: the traces do not show why."
+                });
             }
         }
 
