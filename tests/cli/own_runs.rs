@@ -238,8 +238,13 @@ async fn check_and_draw_say_that_a_cluster_passes_no_context() {
     drop(scope);
     guard.shutdown().unwrap();
 
-    for command in ["check --trace own.otlp.jsonl", "draw own.otlp.jsonl -o flow.svg"] {
-        let said = raftlens(directory.path(), command);
+    for (line, status) in
+        [("check --trace own.otlp.jsonl", 1), ("draw own.otlp.jsonl -o flow.svg", 0)]
+    {
+        let output = program::command(directory.path()).args(line.split(' ')).output().unwrap();
+        assert_eq!(output.status.code(), Some(status), "{line}");
+
+        let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert!(said.contains("end at route") && said.contains("raftlens_cluster::"), "{said}");
     }
 }

@@ -10,7 +10,7 @@ use raftlens_tracer::model::{Attribute, Span, SpanId, Status, TraceId, TraceSet,
 use tempfile::TempDir;
 
 use crate::pictures::{labels_with, texts};
-use crate::program::stdout_of_line;
+use crate::program::{self, stdout_of_line};
 
 const MILLISECOND_NS: u64 = 1_000_000;
 
@@ -116,6 +116,84 @@ fn draw(traces: &TraceSet) -> String {
     picture(traces, "draw", "-o map.svg")
 }
 
+/// Returns 20 reads with TiKV's five stage names, and with the attributes of their waits if `has_waits`.
+fn reads_with_stage_names(has_waits: bool) -> TraceSet {
+    traces(20, |_, trace| {
+        trace.add(0, "async_snapshot", [0, 10]);
+        trace.add(1, "route", [1, 2]);
+        trace.add(1, "propose", [3, 4]);
+        trace.add(3, "inspect", [3, 4]);
+        trace.add(1, "apply_reads", [9, 10]);
+
+        if has_waits {
+            let [.., propose, _, served] = &mut trace.0[..] else { unreachable!() };
+            propose.attributes.push(attribute("wait.mailbox_ns", Value::Int(2_000_000)));
+            served.attributes.push(attribute("raft.applied_index", Value::Int(7)));
+            served.attributes.push(attribute("wait.quorum_ns", Value::Int(5_000_000)));
+        }
+    })
+}
+
+/// Returns the exit status of `check --trace`, and the descriptions of its gaps.
+fn check(traces: &TraceSet) -> (Option<i32>, Vec<String>) {
+    let directory = tempfile::tempdir().unwrap();
+    let mut file = fs::File::create(directory.path().join("reads.json")).unwrap();
+    format::write(traces, &mut file, Format::OtlpJson).unwrap();
+
+    let mut command = program::command(directory.path());
+    let output = command.args(["check", "--trace", "reads.json", "--json"]).output().unwrap();
+    let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    let gaps = report["gaps"].as_array().unwrap().iter();
+    (
+        output.status.code(),
+        gaps.map(|gap| gap["description"].as_str().unwrap().to_owned()).collect(),
+    )
+}
+
+#[test]
+fn the_map_of_stage_names_has_only_what_was_recorded() {
+    let boxes = |has_waits| {
+        let boxes = elements(&draw(&reads_with_stage_names(has_waits)), "box");
+        boxes.join(", ").replace("|20", "")
+    };
+
+    assert_eq!(
+        boxes(false),
+        "async_snapshot, route, propose, inspect, apply_reads, unattributed, response"
+    );
+    assert_eq!(
+        boxes(true),
+        "async_snapshot, route, mailbox wait, propose, inspect, quorum wait, apply_reads, \
+         unattributed, response"
+    );
+}
+
+#[test]
+fn check_names_what_the_stages_lack() {
+    assert_eq!(check(&reads_with_stage_names(true)), (Some(0), Vec::new()));
+
+    let (status, gaps) = check(&reads_with_stage_names(false));
+    assert_eq!(status, Some(1));
+    expect![[r#"
+        no read has wait.mailbox_ns on propose, so the mailbox wait is unknown
+        no read has raft.applied_index on apply_reads, so the waits after propose are unknown
+        no read has wait.quorum_ns on apply_reads, so the quorum wait is unknown"#]]
+    .assert_eq(&gaps.join("\n"));
+
+    let mut cut_short = reads_with_stage_names(true);
+    cut_short.spans.retain(|span| &*span.name != "apply_reads");
+    expect!["no read has the span apply_reads, so the waits after propose are unknown"]
+        .assert_eq(&check(&cut_short).1.join("\n"));
+}
+
+#[test]
+fn check_passes_spans_without_a_defect_and_without_reads() {
+    for name in ["raft.write", "checkout"] {
+        let requests = traces(5, |_, trace| _ = trace.add(0, name, [0, 10]));
+        assert_eq!(check(&requests), (Some(0), Vec::new()), "{name}");
+    }
+}
+
 #[test]
 fn another_store_has_one_line_from_request_to_response() {
     let svg = draw(&reads_of_another_store());
@@ -215,7 +293,7 @@ fn the_map_of_two_runs_has_both_counts_medium_test() {
     simulate(&directory, "short", &script.replace("86ms", "5ms"));
 
     let line = "diff long/script.otlp.jsonl short/script.otlp.jsonl -o diff.svg";
-    let output = crate::program::command(directory.path()).args(line.split(' ')).output().unwrap();
+    let output = program::command(directory.path()).args(line.split(' ')).output().unwrap();
     assert_eq!(output.status.code(), Some(1));
 
     let svg = fs::read_to_string(directory.path().join("diff.svg")).unwrap();

@@ -45,8 +45,8 @@ fn inputs() -> Sandbox {
 fn every_report_has_markdown_color_and_verbose_forms_medium_test() {
     let sandbox = inputs();
     for command in REPORTS {
-        // The two runs differ, and neither has Raft reads to check.
-        let status = i32::from(matches!(command[0], "diff" | "check"));
+        // The two runs differ.
+        let status = i32::from(command[0] == "diff");
         let print = |options: &[&str]| {
             let output = sandbox.command(&[command, options].concat()).output().unwrap();
             assert_eq!(output.status.code(), Some(status), "{command:?} {options:?}");

@@ -4,9 +4,11 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
-use raftlens_tracer::analysis::GapKind;
+use raftlens_tracer::analysis::{Gap, GapKind};
 use raftlens_tracer::internal::analysis::inputs::defects::{self, Defect};
-use raftlens_tracer::internal::analysis::inputs::{Capability, Coverage};
+use raftlens_tracer::internal::analysis::inputs::{
+    Capability, Coverage, is_benign, missing_stages,
+};
 use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::internal::show::document::Align::{Left, Right};
 use raftlens_tracer::internal::show::document::{Document, DocumentOptions, Table, figures};
@@ -19,7 +21,7 @@ use crate::output::repairs::RepairLog;
 use crate::{input, output};
 
 /// Prints the defects and the coverage of the span convention, as a report if `text` is given and
-/// otherwise as JSON. Fails if the input has no Raft reads.
+/// otherwise as JSON. Fails if there is a defect.
 pub(super) fn run(
     trace: &str,
     options: &InputOptions,
@@ -28,14 +30,28 @@ pub(super) fn run(
     let mut traces = input::read(trace, options)?;
     let spans = traces.spans.len();
     let defects = defects::repair(&mut traces);
-    let coverage = Coverage::new(&Assembly::new(&traces));
+    let mut coverage = Coverage::new(&Assembly::new(&traces));
+    coverage.gaps.extend(missing_stages(&traces));
+
     match text {
         None => print_json(&coverage, &defects),
         Some(text) => {
             print_text(Document::new(text), &coverage, &defects, (trace, spans), &options.repairs)
         }
     }
-    Ok(if coverage.reads > 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+
+    let has_defect = !defects.iter().all(is_benign)
+        || coverage.gaps.iter().any(|gap| defect_label(gap).is_some());
+    Ok(if has_defect { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+}
+
+/// Returns the name of a gap that makes figures wrong. The others only limit which causes can be named.
+fn defect_label(gap: &Gap) -> Option<&'static str> {
+    match gap.kind {
+        GapKind::ShortRequests => Some("short request span"),
+        GapKind::IncompleteStages => Some("missing span or attribute"),
+        _ => None,
+    }
 }
 
 fn causes(capability: &Capability) -> Vec<&'static str> {
@@ -63,9 +79,8 @@ fn print_text(
     (input, spans): (&str, usize),
     repairs: &RepairLog,
 ) {
-    // Wrong latencies are a defect. The other gaps only limit which causes can be named.
     let (wrong, gaps): (Vec<_>, Vec<_>) =
-        coverage.gaps.iter().cloned().partition(|gap| gap.kind == GapKind::ShortRequests);
+        coverage.gaps.iter().cloned().partition(|gap| defect_label(gap).is_some());
 
     report.summary([
         figures::count(coverage.reads, "Raft read"),
@@ -74,7 +89,7 @@ fn print_text(
     ]);
     repairs.render(&mut report);
     for gap in &wrong {
-        report.finding("short request span", &gap.description);
+        report.finding(defect_label(gap).unwrap_or_default(), &gap.description);
         report.detail(format!("fix: {}", gap.help));
     }
     for defect in defects {
@@ -107,8 +122,8 @@ fn print_text(
             .note("apply waits, follower reads, elections and stalls appear only when they occur");
     }
     caveats::gaps(&mut report, &gaps);
-    if coverage.reads == 0 {
-        report .help("for a Raft store, map your own span names: --raft-spans raft.read=get,raft.read_index=read_index");
+    if coverage.capabilities.iter().all(|capability| capability.found == 0) {
+        report.help("for a Raft store, map your own span names: --raft-spans raft.read=get,raft.read_index=read_index");
     }
     output::document(&report);
 }

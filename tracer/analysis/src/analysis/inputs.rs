@@ -2,6 +2,7 @@
 //! may change in any release.
 
 pub use super::index::TraceSummary;
+pub use super::missing_stages::missing_stages;
 pub use super::replay::Replayed;
 pub use super::single_pass::{PassEnd, read_in_chunks};
 pub use crate::attribution::capabilities::{Capability, Coverage};
@@ -16,3 +17,8 @@ pub use crate::prepare::request_spans::split_requests;
 pub use crate::prepare::trace_query::TraceQuery;
 pub use crate::prepare::wanted::{SLOWEST_PER_GROUP, TraceIds, Wanted};
 pub use crate::prepare::window::trace_state::adjusted_count;
+
+/// Whether the spans of a listed defect are sound, as those of a stream or of a cancelled request are.
+pub fn is_benign(defect: &Defect) -> bool {
+    defect.kind.is_benign()
+}

@@ -13,6 +13,7 @@ pub mod figures;
 mod index;
 pub mod inputs;
 mod intake;
+mod missing_stages;
 pub(crate) mod one_trace;
 pub mod options;
 pub mod pipeline;

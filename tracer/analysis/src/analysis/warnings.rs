@@ -4,6 +4,7 @@ use raftlens_formats::Warning;
 use raftlens_model::conventions::is_of_log;
 
 use crate::analysis::Analysis;
+use crate::analysis::missing_stages::missing_stages;
 use crate::detect::totals::Totals;
 use crate::extensions;
 use crate::prepare::inputs::InputNote;
@@ -18,6 +19,10 @@ const MAX_DRIFT: f64 = 1.1;
 /// Async work after the response is reported if it is at least 1/N of the total request time. Any
 /// service that cleans up after responding has a little.
 const ASYNC_WORK_DIVISOR: u128 = 10;
+
+/// A contrib crate registers itself at link time, and the linker leaves out a dependency that no code names.
+const UNLINKED: &str = "a feature of raftlens-tracer is linked only if the program names that crate, as with \
+    `use raftlens_tracer as _;`";
 
 impl Analysis {
     /// Whether the input has requests other than Raft reads and writes, which this build cannot report on.
@@ -38,15 +43,19 @@ impl Analysis {
         lines.extend(data_quality(&self.totals));
         lines.extend(self.totals.reads.logs.input_warnings());
         lines.extend(self.refused_options());
+        let missing = self.traces().map(missing_stages).unwrap_or_default();
+        lines.extend(missing.into_iter().map(|gap| gap.description));
 
         let has_logs = || self.traces().is_some_and(|it| it.resources.iter().any(is_of_log));
         if !extensions::has_logs() && has_logs() {
-            lines.push(
-                "this build lacks the feature `logs`, so logs and metrics are not explained".into(),
-            );
+            lines.push(format!(
+                "this build lacks the feature `logs`, so logs and metrics are not explained; {UNLINKED}"
+            ));
         }
         if self.lacks_services() {
-            lines.push("this build lacks the feature `services`, so only Raft reads and writes are reported".into());
+            lines.push(format!(
+                "this build lacks the feature `services`, so only Raft reads and writes are reported; {UNLINKED}"
+            ));
         }
         lines
     }

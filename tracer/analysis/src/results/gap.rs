@@ -41,7 +41,9 @@ pub enum GapKind {
     Damaged,
     /// The `raft.read` or `raft.write` spans of a store end as soon as they start to wait for a quorum.
     ShortRequests,
-    /// A recorder had no room for some requests, or for some of their spans.
+    /// Reads with TiKV's stage names lack a span or an attribute that delimits a wait.
+    IncompleteStages,
+    /// A recorder had no room or no quota for some requests, or no room for some of their spans.
     Dropped,
     /// A leader committed writes while it recorded its voters as silent, so all silences are ignored.
     UnseenMessages,
@@ -66,12 +68,15 @@ impl GapKind {
             GapKind::ShortRequests => {
                 "a span ends at its last exit: enter raft.read and raft.write again where the request is answered"
             }
+            GapKind::IncompleteStages => {
+                "record it, or use the spans raft.read and raft.read_index instead"
+            }
             GapKind::NotFetched => "retry, or narrow the period with --since and --until",
             GapKind::Damaged => {
                 "export again, and let the pipeline keep events and attributes of 2,048 bytes"
             }
             GapKind::Dropped => {
-                "the recording was full or could not be written; record fewer requests, or raise its limits"
+                "the recording was full, over a quota or could not be written; record fewer requests, or raise its limits"
             }
             GapKind::UnseenMessages => {
                 "pass each message to the adapter's `step`, and not to `node.raft.step`"
@@ -101,6 +106,12 @@ impl Gap {
         let reason =
             format!("the data embedded in {} is truncated or missing", count(spans, "span"));
         Gap::new(GapKind::Damaged, Vec::new()).because(&reason)
+    }
+
+    /// Creates the gap for a span or an attribute of TiKV's stages that no read has.
+    pub(crate) fn missing_from_stages(what: &str, effect: &str) -> Gap {
+        let description = format!("no read has {what}, so {effect}");
+        Gap { description, ..Gap::new(GapKind::IncompleteStages, Vec::new()) }
     }
 
     /// Creates the gap for what a recorder has dropped; `None` if that is nothing.
@@ -139,6 +150,7 @@ impl Gap {
             GapKind::ShortRequests => {
                 format!("the request spans of {names} end before their quorum waits")
             }
+            GapKind::IncompleteStages => "the stages of reads are incomplete".to_owned(),
             GapKind::NotFetched => "the report is partial".to_owned(),
             GapKind::Damaged => "the export is damaged".to_owned(),
             GapKind::Dropped => "the recording is incomplete".to_owned(),

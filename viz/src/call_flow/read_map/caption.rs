@@ -167,7 +167,9 @@ impl ReadMap<'_> {
         let mut legend = vec![format!("Numbers and line widths count {noun}s.")];
 
         legend.push(match self.recordings[..] {
-            [Recording::Stages] => "Bold boxes are stages, and blue ones are waits.".to_owned(),
+            [Recording::Stages | Recording::StageNames] => {
+                "Bold boxes are stages, and blue ones are waits.".to_owned()
+            }
             _ if self.noun.starts_with("logged") => self
                 .statement_legend()
                 .unwrap_or_else(|| "A log gives the waits, and not their order.".to_owned()),

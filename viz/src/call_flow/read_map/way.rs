@@ -36,6 +36,9 @@ const INDEX_ONLY: &str = "read.index_only";
 pub(super) enum Recording {
     /// The five stages of TiKV.
     Stages,
+    /// The names of those stages in another store, which does not say how it served the read. Nothing
+    /// follows from them but what they record.
+    StageNames,
     /// The spans of the convention for other stores.
     Convention,
     /// Only its waits, as of a write or of a line in a log.
@@ -84,15 +87,20 @@ pub(super) struct Way<'a> {
 impl<'a> Way<'a> {
     pub(super) fn of(assembly: &Assembly<'a>, read: &'a Attribution) -> Way<'a> {
         let root = &assembly.traces().spans[read.root];
-        let recording = match StageRole::of(&root.name) {
-            _ if read.facts.logged.is_some() || !is_read(root) => Recording::Waits,
-            Some(StageRole::Request) => Recording::Stages,
-            _ => Recording::Convention,
-        };
         let outcome = match (&read.facts.error, &read.facts.waits_in) {
             (Some(error), _) => Outcome::Failed(read.facts.error_type.as_ref().unwrap_or(error)),
             (None, Some(_)) => Outcome::Unfinished,
             (None, None) => Outcome::Served,
+        };
+
+        // A read that was not served has no mode, even in a store that records one.
+        let has_details = !mode(read).is_empty()
+            || outcome != Outcome::Served && (root.has(Key::Region) || root.has(Key::Function));
+        let recording = match StageRole::of(&root.name) {
+            _ if read.facts.logged.is_some() || !is_read(root) => Recording::Waits,
+            Some(StageRole::Request) if has_details => Recording::Stages,
+            Some(StageRole::Request) => Recording::StageNames,
+            _ => Recording::Convention,
         };
 
         let mut way = Way {
@@ -126,6 +134,7 @@ impl<'a> Way<'a> {
     /// trace.
     fn find_spans(&mut self, assembly: &Assembly<'a>, read: &Attribution) {
         let spans = &assembly.traces().spans;
+        let has_only_names = self.recording == Recording::StageNames;
         let mut seen = HashSet::from_iter([read.root]);
 
         // Each span to visit, with whether it lies in `propose`.
@@ -137,6 +146,7 @@ impl<'a> Way<'a> {
             // Functions of the lease, of raft-rs and of a whole batch have the names of stages too.
             let is_stage = |role: &StageRole| match role {
                 StageRole::Request | StageRole::Call => false,
+                _ if has_only_names => true,
                 StageRole::Inspect | StageRole::ReadIndex | StageRole::ReadLocal => is_in_propose,
                 StageRole::ApplyReads => span.has(Key::AppliedIndex),
                 _ => true,
@@ -258,6 +268,7 @@ impl<'a> Way<'a> {
         let ends_early = self.outcome != Outcome::Served;
         let or_wait = |role| if self.shown.has(Stage(role)) { Stage(role) } else { Wait(state) };
 
+        let state = if self.is_recorded(state) { state } else { Unattributed };
         Some(match state {
             Unattributed | Wake if ends_early => return None,
             LocalReader if !has_stages && ends_early => return None,
@@ -273,6 +284,25 @@ impl<'a> Way<'a> {
             Quorum if mode(read) == "replica_lease" => LeaderLease,
             state => Wait(state),
         })
+    }
+
+    /// Whether the spans show a wait state. The analysis also infers some from the names of the stages around them.
+    fn is_recorded(&self, state: WaitState) -> bool {
+        if self.recording != Recording::StageNames {
+            return true;
+        }
+
+        let stage = |role| self.stages.iter().find(|it| it.0 == role).map(|it| it.1);
+        let lacks = |role, key| stage(role).is_some_and(|span| !span.has(key));
+        match state {
+            LocalReader => false,
+            Mailbox | PollBatch => !lacks(StageRole::Propose, Key::Mailbox),
+            ApplyLag => {
+                !lacks(StageRole::ApplyReads, Key::Quorum)
+                    || !lacks(StageRole::ApplyReads, Key::Apply)
+            }
+            _ => true,
+        }
     }
 
     /// Whether a store with TiKV's stages has served the attempt that is drawn.
@@ -332,7 +362,7 @@ impl<'a> Way<'a> {
             Recording::Stages if shown.has(Stage(StageRole::Propose)) => {
                 between.extend([Wait(Mailbox), Wait(PollBatch)]);
             }
-            Recording::Stages => {}
+            Recording::Stages | Recording::StageNames => {}
         }
         if self.recording == Recording::Convention && has_round {
             between.push(Wait(ApplyLag));
