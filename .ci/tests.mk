@@ -38,7 +38,7 @@ test-jaeger: setup
 # --- The steps of .ci/full. ---
 
 .PHONY: test-long test-graphviz test-mdbook test-prometheus test-clickhouse test-go test-prost test-features
-.PHONY: loom test-hosts test-oldest-deps test-openraft test-faults
+.PHONY: test-examples loom test-hosts test-oldest-deps test-openraft test-faults
 
 test-long: setup
 	$(TEST) --tests -- --ignored _long_test
@@ -61,6 +61,11 @@ test-prost: setup
 test-features: setup
 	$(BUILD) check --locked --no-default-features --features rocksdb --bin raftlens
 	$(CARGO) check --locked --no-default-features --features backends --bin raftlens
+
+# Each library example of the manual as a package of its own, in standalone/ of the target directory. Some measure
+# real latencies, so they take turns.
+test-examples: setup
+	$(CARGO) test $(IN_MEMORY) --test repository standalone:: -- --ignored --test-threads=1
 
 # Model-checks the leader lease and the flight recorder's blocks.
 loom: setup

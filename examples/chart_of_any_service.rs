@@ -3,6 +3,14 @@
 //! `cargo run --example chart_of_any_service`
 //!
 //! `docs/one-line.svg` and `viz/chart/flow.svg` are copies of that file.
+//!
+//! In a package of your own, it needs:
+//!
+//! ```sh
+//! cargo add tokio --features macros,rt-multi-thread,time
+//! cargo add tracing
+//! cargo add --git REPOSITORY raftlens-chart --features tokio
+//! ```
 
 use std::time::Duration;
 

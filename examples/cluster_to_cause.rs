@@ -2,6 +2,15 @@
 //! writes the map of the finding to `why.svg`.
 //!
 //! `cargo run --example cluster_to_cause`
+//!
+//! In a package of your own, it needs:
+//!
+//! ```sh
+//! cargo add tokio --features macros,rt-multi-thread,time
+//! cargo add --git REPOSITORY raftlens-cluster
+//! cargo add --git REPOSITORY raftlens-tracer
+//! cargo add --git REPOSITORY raftlens-viz
+//! ```
 
 #![allow(clippy::print_stdout)]
 

@@ -1,6 +1,14 @@
 //! Three stores in one process: a write, and the same key read in three ways.
 //!
 //! `cargo run --release --example embedded_cluster`
+//!
+//! In a package of your own, it needs:
+//!
+//! ```sh
+//! cargo add tokio --features macros,rt-multi-thread,time
+//! cargo add tempfile
+//! cargo add --git REPOSITORY raftlens-store --no-default-features --features protobuf-codec
+//! ```
 
 #![allow(clippy::print_stdout)]
 

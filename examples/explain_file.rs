@@ -1,6 +1,13 @@
 //! Explains a trace file or a log in any supported format, and draws its call flow.
 //!
 //! `cargo run --example explain_file -- out/traces.otlp.jsonl flow.svg`
+//!
+//! In a package of your own, it needs:
+//!
+//! ```sh
+//! cargo add --git REPOSITORY raftlens-tracer
+//! cargo add --git REPOSITORY raftlens-viz
+//! ```
 
 #![allow(clippy::print_stdout)]
 

@@ -1,5 +1,15 @@
 //! Runs a cluster below your own `tracing-opentelemetry` layer and OTLP exporter, and slows its last reads.
 //! `cargo run --example own_opentelemetry` sends to `OTEL_EXPORTER_OTLP_ENDPOINT`, or to localhost:4317.
+//!
+//! In a package of your own, it needs:
+//!
+//! ```sh
+//! cargo add tokio --features macros,rt-multi-thread,time
+//! cargo add tempfile tracing tracing-subscriber
+//! cargo add opentelemetry@0.33 opentelemetry_sdk@0.33 tracing-opentelemetry@0.34
+//! cargo add opentelemetry-otlp@0.33 --no-default-features --features grpc-tonic,trace
+//! cargo add --git REPOSITORY raftlens-cluster
+//! ```
 
 use std::time::Duration;
 

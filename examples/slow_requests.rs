@@ -3,6 +3,17 @@
 //! `cargo run --release --example slow_requests -- out` starts the service on a free local port,
 //! requests 60 orders, one of which waits for a lock, and writes `out/slow.jaeger.json` and
 //! `out/slow.svg`.
+//!
+//! In a package of your own, it needs:
+//!
+//! ```sh
+//! cargo add tokio --features net,rt-multi-thread,time
+//! cargo add hyper --features http1,server
+//! cargo add hyper-util --features tokio
+//! cargo add http-body-util tracing
+//! cargo add --git REPOSITORY raftlens-tracer
+//! cargo add --git REPOSITORY raftlens-viz
+//! ```
 
 #![allow(clippy::print_stdout)]
 

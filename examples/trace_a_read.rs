@@ -2,6 +2,15 @@
 //! and draws the read.
 //!
 //! `cargo run --example trace_a_read > read.svg`
+//!
+//! In a package of your own, it needs:
+//!
+//! ```sh
+//! cargo add tokio --features macros,rt-multi-thread,time
+//! cargo add tempfile
+//! cargo add --git REPOSITORY raftlens-cluster
+//! cargo add --git REPOSITORY raftlens-viz
+//! ```
 
 #![allow(clippy::print_stdout, clippy::print_stderr)]
 
