@@ -114,9 +114,13 @@ pub(super) const FRAGMENTS: &[Fragment] = &[
         marker: "TestChart",
         own_dependencies: &[],
         frame: "
-            async fn checkout() {}
             fn main() {}
-            BLOCK",
+
+            #[cfg(test)]
+            mod tests {
+                async fn checkout() {}
+                BLOCK
+            }",
     },
     Fragment {
         name: "span_events",
@@ -167,13 +171,21 @@ pub(super) const FRAGMENTS: &[Fragment] = &[
         page: "docs/own-store.md",
         marker: "wrap!(raft)",
         own_dependencies: &["raft@0.7"],
+        // Its first line is an item of a module, and the others are statements.
         frame: "
-            async fn ask_raft_loop(_: &str) -> Result<(), std::io::Error> { Ok(()) }
+            async fn ask_raft_loop(_: u64) -> Result<(), std::io::Error> { Ok(()) }
+            const key: u64 = 1;
 
-            async fn run(key: &str) -> Result<(), Box<dyn std::error::Error>> {
-                BLOCK
-                Ok(())
+            macro_rules! program {
+                ($first:item $($others:tt)*) => {
+                    $first
+                    async fn run() -> Result<(), Box<dyn std::error::Error>> {
+                        $($others)*
+                        Ok(())
+                    }
+                };
             }
+            program! { BLOCK }
             fn main() {}",
     },
     Fragment {

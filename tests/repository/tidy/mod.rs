@@ -377,7 +377,11 @@ fn the_graph_crate_does_not_depend_on_the_analysis() {
 const ONE_PLACE: [(&[&str], &[&str]); 6] = [
     (
         &["opentelemetry", "tracing_opentelemetry"],
-        &["tracer/record/src/otel/", "tracer/record/src/otel_ids.rs"],
+        &[
+            "tracer/record/src/otel/",
+            "tracer/record/src/otel_context.rs",
+            "tracer/record/src/otel_ids.rs",
+        ],
     ),
     (
         &["opentelemetry_proto"],
