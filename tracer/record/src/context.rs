@@ -1,6 +1,6 @@
 //! The trace context that a span propagates across queues, callbacks and nodes.
 //!
-//! It is plain data, so code that records nothing can still carry it. `otel/context.rs` extracts it
+//! It is plain data, so code that records nothing can still carry it. `otel_context.rs` extracts it
 //! from spans and injects it into them.
 
 use std::fmt;

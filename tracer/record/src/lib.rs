@@ -37,6 +37,7 @@
 //! | `tower` | layers for axum and tonic that trace requests and propagate W3C Trace Context |
 //! | `formats` | dumps in the other file formats; builds the readers and the analysis too |
 //! | `otel` | `init`: recording through `tracing-opentelemetry`, to memory or a file; implies `formats` |
+//! | `otel-context` | of `otel`, only the contexts of a program's own `tracing-opentelemetry` layer |
 //! | `otlp`, `otlp-grpc` | export to a collector, over HTTP or gRPC; imply `otel` |
 //! | `simulated` | recording with an injected clock |
 
