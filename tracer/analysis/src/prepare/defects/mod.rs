@@ -67,8 +67,8 @@ raftlens_model::enum_table! {
         Stream = ["stream", "record a span per message to see the latency of a stream"],
         /// The spans of worker threads do not name the span that waits for them.
         WorkerThread = ["worker thread", "pass the current span to each worker as its parent"],
-        /// The flight recorder had no room for some spans or requests.
-        DroppedSpans = ["dropped spans", "raise the recorder's `memory_bytes` and `max_blocks_per_trace`, or filter out frequent spans"],
+        /// The flight recorder had no room for some spans, or no room or quota for some requests.
+        DroppedSpans = ["dropped spans", "raise the recorder's `memory_bytes`, `max_blocks_per_trace` or `quota_per_second`, or filter out frequent spans"],
         /// A root span such as a connection holds many requests.
         LongLivedRoot = ["long-lived root span", "name the span of a request with `--request-span`, or in the recorder's `request_span`"],
         /// The future of a request was dropped before it completed.
@@ -76,7 +76,7 @@ raftlens_model::enum_table! {
         /// A span is its own ancestor.
         ParentCycle = ["parent cycle", "give each span an ID of its own, and set its parent when it starts"],
         /// The stages of reads on the Raft thread are not in their traces.
-        CutOffStages = ["cut-off stages", "start the cluster with `raftlens_cluster::start`, or set `ClusterConfig::tracer` to `raftlens_cluster::tracer()`"],
+        CutOffStages = ["cut-off stages", "start the cluster with `raftlens_cluster::start`, or set `ClusterConfig::tracer` to `raftlens_cluster::tracer()`; an OpenTelemetry layer of your own must be that of tracing-opentelemetry 0.34"],
     }
 
     /// Every kind.

@@ -32,7 +32,9 @@ pub(super) fn find<S: SpanSet>(parts: &[Assembly<'_, S>], found: &mut [Vec<Defec
                 add(DefectKind::DroppedSpans, name(), text);
             }
             if let Some(lost) = (Dropped { entries: 0, traces }).describe() {
-                let text = format!("the recorder had no room for {lost}, which no figure counts");
+                let text = format!(
+                    "the recorder had no room or no quota for {lost}, which no figure counts"
+                );
                 add(DefectKind::DroppedSpans, "all requests".to_owned(), text);
             }
 

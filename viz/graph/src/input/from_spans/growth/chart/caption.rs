@@ -33,10 +33,7 @@ impl ChartBuilder<'_> {
         }
         if let Some(lost) = self.tree.dropped.describe() {
             subtitle = format!("Incomplete: the recorder dropped {lost}");
-            self.graph
-                .annotations
-                .warnings
-                .push(format!("the recorder had no room, and dropped {lost}"));
+            self.graph.annotations.warnings.push(format!("the recorder dropped {lost}"));
         }
         self.graph.annotations.report =
             Some(Box::new(ReportSummary { subtitle, distribution: None }));
