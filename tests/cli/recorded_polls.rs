@@ -171,13 +171,13 @@ fn dropped_spans_and_requests_are_named_and_a_full_dump_is_no_sample() {
 
     let report = output(&sandbox, "slow");
     assert!(report.starts_with("100 requests"), "{report}");
-    expect!["warning: the recorder had no room for 7 requests, which no figure counts"]
+    expect!["warning: the recorder had no room or no quota for 7 requests, which no figure counts"]
         .assert_eq(&lines_with(&report, "7 requests"));
     expect!["warning: request lost at least 40 spans or events, whose time looks like self time"]
         .assert_eq(&lines_with(&report, "40 spans"));
     expect![[r#"
         Incomplete: the recorder dropped 7 requests, and at least 40 spans or events
-        raftlens: warning: the recorder had no room, and dropped 7 requests, and at least 40 spans or events"#]].assert_eq(&labels_with(&output(&sandbox, "draw --format dot"), "7 requests"));
+        raftlens: warning: the recorder dropped 7 requests, and at least 40 spans or events"#]].assert_eq(&labels_with(&output(&sandbox, "draw --format dot"), "7 requests"));
 }
 
 #[test]
