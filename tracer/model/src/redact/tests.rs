@@ -473,3 +473,20 @@ fn a_lone_word_and_the_rule_of_a_redis_user_are_passwords() {
     assert!(statement.starts_with("ACL SETUSER ann on >REDACTED"), "{statement}");
     assert_eq!(Redaction::SECRETS.value("db.statement", "ACL WHOAMI"), "ACL WHOAMI");
 }
+
+#[test]
+fn a_header_is_found_in_any_kind_of_pair_and_a_key_in_a_sentence() {
+    const KEY: &str = "Tq84mWx27LpZ5vRk93Hd";
+    for text in [
+        format!("[(b'host', b'api'), (b'x-api-key', b'{KEY}')]"),
+        format!("[(b'cookie', b'sessionid={KEY}')]"),
+        format!(r#"[["host","api"],["x-api-key","{KEY}"]]"#),
+        format!("Incorrect API key provided: {KEY}. See the dashboard."),
+    ] {
+        assert!(!Redaction::SECRETS.text(&text).contains(KEY), "{text}");
+    }
+
+    for text in [r#"["authorization","content-type"]"#, "no API key provided: set one first"] {
+        assert_eq!(Redaction::SECRETS.text(text), text);
+    }
+}

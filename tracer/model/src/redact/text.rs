@@ -443,7 +443,7 @@ fn value_after_space(text: &str, name: Range<usize>, start: usize) -> Option<Fou
         return Some((redis::in_text(text, name, start)?, Secret::Password));
     }
 
-    let secret = names::classify(word)?;
+    let secret = names::classify(word).or_else(|| spaced_key(text, &name))?;
     if word.starts_with('-') || is("requirepass") || is("masterauth") {
         let value = quoted(text, start).unwrap_or_else(token);
         return (!text[value.clone()].starts_with('-')).then_some((value, secret));
@@ -454,7 +454,10 @@ fn value_after_space(text: &str, name: Range<usize>, start: usize) -> Option<Fou
 /// Finds the secret in `password hunter2`, `password is hunter2` or `invalid token 9f86d081884c7d65`. Only
 /// its form tells it from the word in `password reset`.
 fn value_in_prose(text: &str, start: usize, secret: Secret) -> Option<Found> {
-    let start = start + if text[start..].starts_with("is ") { "is ".len() } else { 0 };
+    const FILLERS: [&str; 5] = ["is ", "is: ", "provided: ", "supplied: ", "given: "];
+
+    let filler = FILLERS.iter().find(|filler| text[start..].starts_with(**filler));
+    let start = start + filler.map_or(0, |filler| filler.len());
     let end = scan(text, start, |byte| b",;\\\"' \t\r\n".contains(byte));
     let value = text[start..end].trim_end_matches(['.', ')']);
 
@@ -487,16 +490,26 @@ fn quoted(text: &str, start: usize) -> Option<Range<usize>> {
 /// after the name, if any, end at `after_name`.
 fn value_in_tuple(text: &str, name: &Range<usize>, after_name: usize) -> Option<Found> {
     let (bytes, word) = (text.as_bytes(), &text[name.clone()]);
-    let before = bytes[..name.start].iter().rev().find(|byte| !b"\\\"'".contains(byte));
-    let start = match bytes.get(after_name)? {
-        b'(' if after_name == name.end && word.starts_with(char::is_uppercase) => after_name + 1,
-        b',' if after_name > name.end && before == Some(&b'(') => after_name + 1,
+
+    // Python's byte strings have a prefix, and JSON has arrays in place of tuples.
+    let before = text[..name.start].trim_end_matches(['\\', '"', '\'']);
+    let bracket = before.strip_suffix('b').unwrap_or(before).trim_end().bytes().next_back();
+    let start = match (bytes.get(after_name)?, bracket) {
+        (b'(', _) if after_name == name.end && word.starts_with(char::is_uppercase) => {
+            after_name + 1
+        }
+        (b',', Some(b'(' | b'[')) if after_name > name.end => after_name + 1,
         _ => return None,
     };
     let secret = names::classify(word)?;
     let start = scan(text, start, |byte| !byte.is_ascii_whitespace());
     let value = quoted(text, start).or_else(|| Some(start..wrapped::end(text, start)?))?;
-    Some((value, secret))
+
+    // An array may also list the names of headers or columns.
+    let is_array = bracket == Some(b'[') && after_name > name.end;
+    let is_name =
+        text[value.clone()].bytes().all(|byte| is_name_byte(&byte) && !byte.is_ascii_digit());
+    (!(is_array && is_name)).then_some((value, secret))
 }
 
 /// Finds the secret in `{"name": "DB_PASSWORD", "value": "x"}`, as Kubernetes and HAR have it, also in YAML.
