@@ -202,6 +202,10 @@ fn a_tar_archive_has_the_limits_of_a_zip_archive() {
     assert_eq!(spans, SPANS_PER_MEMBER);
     expect!["the archive is truncated or its directory is damaged: any members after a.jsonl are missing; copy the file again; the rest of that file is skipped"].assert_eq(&messages);
 
+    // Without the two blocks that end it, this looks like an archive that was cut between two members.
+    let (spans, messages) = read(&whole[..whole.len() - 1_024]);
+    assert!(spans == 2 * SPANS_PER_MEMBER && messages.contains("truncated"), "{messages}");
+
     let (spans, messages) = read(&tar(&[("inner.tar.gz", &gzip(&whole)), ("a.jsonl", &first)]));
     assert!(spans == SPANS_PER_MEMBER && messages.contains("nested"), "{messages}");
 }
