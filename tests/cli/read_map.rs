@@ -187,6 +187,13 @@ fn check_names_what_the_stages_lack() {
 }
 
 #[test]
+fn check_fails_the_phases_of_reads_without_their_read() {
+    let (status, gaps) = check(&traces(5, |_, trace| _ = trace.add(0, "raft.read_index", [0, 10])));
+    assert_eq!(status, Some(1));
+    expect!["no read has the span raft.read, so no read is counted"].assert_eq(&gaps.join("\n"));
+}
+
+#[test]
 fn check_passes_spans_without_a_defect_and_without_reads() {
     for name in ["raft.write", "checkout"] {
         let requests = traces(5, |_, trace| _ = trace.add(0, name, [0, 10]));

@@ -177,7 +177,8 @@ fn dropped_spans_and_requests_are_named_and_a_full_dump_is_no_sample() {
         .assert_eq(&lines_with(&report, "40 spans"));
     expect![[r#"
         Incomplete: the recorder dropped 7 requests, and at least 40 spans or events
-        raftlens: warning: the recorder dropped 7 requests, and at least 40 spans or events"#]].assert_eq(&labels_with(&output(&sandbox, "draw --format dot"), "7 requests"));
+        raftlens: warning: the recorder dropped 7 requests, and at least 40 spans or events"#]]
+    .assert_eq(&labels_with(&output(&sandbox, "draw --format dot"), "7 requests"));
 }
 
 #[test]

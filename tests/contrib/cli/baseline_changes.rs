@@ -74,7 +74,8 @@ fn a_call_that_some_requests_stop_making_is_counted_before_and_after() {
 
     let report = save(&run(usual), &after).stdout(&SLOW);
     expect!["fewer calls: farm POST /harvest does not call farm store in 40 of 80 spans; 0 of 80 in the baseline 40 requests; 20:26:40-20:29:16 UTC, every 4.00 s example: raftlens explain in.json 00000001 --baseline before.json"].assert_eq(&passage_with(&report, "fewer calls"));
-    expect!["40 requests; 20:26:40-20:29:16 UTC, every 4.00 s"].assert_eq(&lines_with(&report, "40 requests"));
+    expect!["40 requests; 20:26:40-20:29:16 UTC, every 4.00 s"]
+        .assert_eq(&lines_with(&report, "40 requests"));
 }
 
 #[test]

@@ -99,5 +99,6 @@ fn the_headline_and_the_table_of_outliers_count_the_same_calls() {
 
     let report = spans.printed();
     expect!["outliers: farm shear (self time) takes 400 ms in 13 of 300 calls, 11.0 ms in the others (likely) 13 requests, 100% of the lost time; 20:26:47-20:31:27 UTC, every 23.3 s - affected: 13 calls, p50 400 ms; others: 287 calls, p50 11.0 ms example: raftlens explain in.json 0000001d"].assert_eq(&passage_with(&report, "outliers:"));
-    expect!["- affected: 13 calls, p50 400 ms; others: 287 calls, p50 11.0 ms"].assert_eq(&passage_with(&report, "affected:"));
+    expect!["- affected: 13 calls, p50 400 ms; others: 287 calls, p50 11.0 ms"]
+        .assert_eq(&passage_with(&report, "affected:"));
 }

@@ -53,6 +53,8 @@ struct CapabilityCounts {
     errors: usize,
     writes: usize,
     commits: usize,
+    /// The spans that occur only within a read.
+    read_phases: usize,
 }
 
 impl CapabilityCounts {
@@ -92,6 +94,7 @@ impl Coverage {
         for span in assembly.traces().views() {
             match Role::from_span(span) {
                 Some(Role::Write) => counts.writes += 1,
+                Some(Role::ReadIndex | Role::StorageRead) => counts.read_phases += 1,
                 _ if !span.has(Key::Store) => {}
                 Some(Role::Commit | Role::Persisted) => counts.commits += 1,
                 Some(Role::Persist) => counts.disk += 1,
@@ -172,6 +175,10 @@ impl Coverage {
         gaps.retain(|gap| {
             gap.kind != GapKind::NoStalls && (gap.kind != GapKind::NoFsyncs || counts.disk > 0)
         });
+
+        if counts.reads == 0 && counts.writes == 0 && counts.read_phases > 0 {
+            gaps.push(Gap::missing_from_stages("the span raft.read", "no read is counted"));
+        }
 
         Coverage { reads: counts.reads, capabilities, gaps }
     }
