@@ -193,8 +193,7 @@ fn at_most_two_of_forty_secrets_reach_an_output_medium_test() {
 
     let outputs = shared_outputs(&sandbox);
     let shown = Vec::from_iter(SECRETS.iter().filter(|(_, text)| shows_secret(&outputs, text)));
-    println!("{} secrets are shown: {shown:#?}", shown.len());
-    assert!(shown.len() <= MAX_WRONG);
+    assert!(shown.len() <= MAX_WRONG, "{shown:#?}");
 }
 
 /// All outputs are made of the same redacted spans, which the exports show in full.
@@ -215,6 +214,5 @@ fn at_most_two_of_forty_harmless_texts_are_changed_medium_test() {
             changed.push(entry);
         }
     }
-    println!("{} harmless texts are changed: {changed:#?}", changed.len());
-    assert!(changed.len() <= MAX_WRONG);
+    assert!(changed.len() <= MAX_WRONG, "{changed:#?}");
 }
