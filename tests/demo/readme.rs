@@ -38,7 +38,9 @@ fn readme_commands_work_medium_test() {
     copy_demo_output(&folder.path().join("out"));
 
     let jaeger = Server::start(|_, _| response(200, "{}"));
-    for script in scripts {
+
+    // `make test-examples` runs those that add dependencies, in a package.
+    for script in scripts.into_iter().filter(|script| !script.starts_with("cargo add")) {
         run(&script.replace("http://localhost:4318", &jaeger.url), folder.path());
     }
     assert!(jaeger.requests().iter().any(|request| request.target == "/v1/traces"));
