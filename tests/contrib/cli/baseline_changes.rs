@@ -119,3 +119,16 @@ fn a_call_that_a_failure_prevents_belongs_to_that_failure() {
     }
     assert_eq!(changes(&run(usual), &after), json!([["errors", "cut", 80]]));
 }
+
+#[test]
+fn an_operation_with_a_choice_of_calls_can_stop_making_any() {
+    let with = |stops: bool| {
+        run(move |number| match number % 5 {
+            0 | 3 if stops => Vec::new(),
+            0..=2 => vec![("bale", 50)],
+            _ => vec![("stack", 50)],
+        })
+    };
+    let report = save(&with(false), &with(true)).json(&SLOW);
+    expect!["farm POST /harvest does not call farm bale, or any other operation, in 32 of 80 spans; 0 of 80 in the baseline"].assert_eq(report["findings"][0]["headline"].as_str().unwrap_or_default());
+}

@@ -33,8 +33,10 @@ type CalleeSet = u64;
 /// A call that an operation has stopped making.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct MissingCall {
-    /// The operation that is no longer called; `None` if the spans make no further call at all.
-    pub(crate) callee: Option<u32>,
+    /// The operation that is no longer called. Of several, it is the one that the baseline called most.
+    pub(crate) callee: u32,
+    /// Whether the spans make no further call at all.
+    pub(crate) is_any: bool,
     /// The call that all counted spans make, if not all spans of the operation are counted.
     pub(crate) given: Option<u32>,
     /// The counted spans in the input and in the baseline: those without the call, and all.
@@ -229,7 +231,8 @@ impl Caller {
         Some(Change {
             ln_p_value: now.ln_p_value(before),
             missing: MissingCall {
-                callee: self.only(test.expected),
+                callee: self.most_called(test)?,
+                is_any: !test.expected.is_power_of_two(),
                 given: self.only(test.given),
                 spans: spans.map(|counts| counts.map(|count| count.round() as u64)),
             },
@@ -263,6 +266,16 @@ impl Caller {
         mean_callees(BASELINE) - mean_callees(INPUT) < lost * TUNING.max_rerouted_growth
     }
 
+    /// Returns the expected operation that most of the baseline's spans called.
+    fn most_called(&self, test: Test) -> Option<u32> {
+        let spans = |bit: &usize| -> f64 {
+            let callers = self.groups(test).filter(|(set, _)| set & 1 << bit != 0);
+            callers.map(|(_, group)| group.spans[BASELINE]).sum()
+        };
+        let expected = (0..self.callees.len()).filter(|bit| test.expected & 1 << bit != 0);
+        expected.max_by(|a, b| spans(a).total_cmp(&spans(b))).map(|bit| self.callees[bit])
+    }
+
     /// Returns the operation of a set that has exactly one.
     fn only(&self, set: CalleeSet) -> Option<u32> {
         set.is_power_of_two().then(|| self.callees[set.trailing_zeros() as usize])
@@ -275,7 +288,8 @@ fn join_roots(mut changes: Vec<Change>) -> Option<Change> {
     let mut changes = changes.into_iter();
     let mut joined = changes.next()?;
 
-    let calls = |change: &Change| (change.missing.callee, change.missing.given);
+    let calls =
+        |change: &Change| (change.missing.callee, change.missing.is_any, change.missing.given);
     for other in changes {
         if calls(&other) != calls(&joined) {
             continue;
@@ -291,7 +305,7 @@ fn join_roots(mut changes: Vec<Change>) -> Option<Change> {
 
 /// Whether the call is now made further down, as below a new span that wraps it.
 fn has_moved(cx: &Context<'_>, change: &Change) -> bool {
-    is_mostly(cx, change, |_, _, call| Some(call.operation) == change.missing.callee)
+    is_mostly(cx, change, |_, _, call| call.operation == change.missing.callee)
 }
 
 /// Whether most spans of a change have a descendant with a property, given its row, index and call.

@@ -157,11 +157,8 @@ fn fewer_calls(cx: &Context<'_>, subject: &str, missing: &MissingCall) -> String
     let [[lacking, all], [lacking_before, all_before]] = missing.spans;
     let given = missing.given.map(|operation| cx.data.label(operation));
 
-    let lack = match (missing.callee, &given) {
-        (Some(callee), _) => format!("does not call {}", cx.data.label(callee)),
-        (None, Some(_)) => "makes no other call".to_owned(),
-        (None, None) => "makes no call".to_owned(),
-    };
+    let others = if missing.is_any { ", or any other operation," } else { "" };
+    let lack = format!("does not call {}{others}", cx.data.label(missing.callee));
     let among = given.map(|label| format!(" that call {label}")).unwrap_or_default();
     format!(
         "{subject} {lack} in {lacking} of {all} spans{among}; {lacking_before} of {all_before} in the baseline"
