@@ -148,6 +148,7 @@ fn each_incident_of_the_gallery_has_its_injected_cause_long_test() {
             &format!("docs/incidents/{name}.svg"),
         );
         assert_no_jaeger_warning(&shown(&directory.join(name).join("script.jaeger.json")));
+        raftlens(directory, &format!("check --trace {name}/script.otlp.jsonl"));
     }
 
     // A round takes 10.2 ms, and a read arrives each 0.2 ms.

@@ -194,6 +194,17 @@ fn check_fails_the_phases_of_reads_without_their_read() {
 }
 
 #[test]
+fn check_passes_a_read_that_a_lease_served_after_a_retry() {
+    let reads = traces(5, |_, trace| {
+        trace.add(0, "async_snapshot", [0, 10]);
+        trace.add(1, "route", [0, 1]);
+        let mode = attribute("read.mode", Value::Str("lease_local".into()));
+        trace.add(1, "raft.attempt", [8, 10]).attributes.push(mode);
+    });
+    assert_eq!(check(&reads), (Some(0), Vec::new()));
+}
+
+#[test]
 fn check_passes_spans_without_a_defect_and_without_reads() {
     for name in ["raft.write", "checkout"] {
         let requests = traces(5, |_, trace| _ = trace.add(0, name, [0, 10]));

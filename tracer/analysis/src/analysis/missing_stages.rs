@@ -30,6 +30,8 @@ impl Need {
 /// A served read, and the stages in its trace.
 struct ServedRead<'a> {
     root: &'a Span,
+    /// Whether it has a read mode. After a retry, that is on its last attempt.
+    has_mode: bool,
     has_route: bool,
     has_propose: bool,
     has_apply_reads: bool,
@@ -44,6 +46,12 @@ pub fn missing_stages(traces: &TraceSet) -> Vec<Gap> {
 
     let [mut mailbox, mut applied_index, mut quorum] = std::array::from_fn(|_| Need::default());
     for span in &traces.spans {
+        if span.has(Key::Mode)
+            && let Some(read) = reads.get_mut(&span.trace_id)
+        {
+            read.has_mode = true;
+        }
+
         let Some(role) = StageRole::of(&span.name) else { continue };
         let Some(read) = reads.get_mut(&span.trace_id) else { continue };
         match role {
@@ -68,7 +76,7 @@ pub fn missing_stages(traces: &TraceSet) -> Vec<Gap> {
 
     // A read with a mode may have ended early under a lease, or lost its trace context, which is another defect.
     let [mut propose, mut apply_reads] = std::array::from_fn(|_| Need::default());
-    for read in reads.values().filter(|read| !read.root.has(Key::Mode)) {
+    for read in reads.values().filter(|read| !read.has_mode || read.has_apply_reads) {
         if read.has_route {
             propose.add(read.has_propose);
         }
@@ -94,8 +102,13 @@ fn served_reads(traces: &TraceSet) -> HashMap<TraceId, ServedRead<'_>> {
 
     for root in traces.spans.iter().filter(|span| *span.name == *name) {
         if !root.has_failed() && !root.has(Key::WaitsIn) {
-            let read =
-                ServedRead { root, has_route: false, has_propose: false, has_apply_reads: false };
+            let read = ServedRead {
+                root,
+                has_mode: false,
+                has_route: false,
+                has_propose: false,
+                has_apply_reads: false,
+            };
             reads.insert(root.trace_id, read);
         }
     }
