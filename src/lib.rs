@@ -25,7 +25,7 @@ mod output;
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
-use raftlens_tracer::internal::show::document::terminal;
+use raftlens_analysis::internal::show::terminal;
 
 use crate::args::help;
 use crate::input::input_options::WithInput;

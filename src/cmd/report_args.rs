@@ -3,7 +3,7 @@
 use std::io::IsTerminal as _;
 
 use clap::{Args, ColorChoice};
-use raftlens_tracer::internal::show::document::{
+use raftlens_analysis::internal::show::document::{
     DocumentOptions, ExplainCommand, PIPE_WIDTH, Style,
 };
 

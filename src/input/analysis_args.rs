@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use clap::Args;
+use raftlens_analysis::internal::prepare::parse_moment;
+use raftlens_model::internal::duration::{parse_duration, parse_lookback};
 use raftlens_tracer::analysis::{Analysis, Filter, Moment, Options};
-use raftlens_tracer::internal::analysis::inputs::parse_moment;
-use raftlens_tracer::internal::model::duration::{parse_duration, parse_lookback};
 
 use crate::args::usage::Usage;
 use crate::input;

@@ -4,10 +4,11 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::Result;
+use raftlens_net::internal::live;
+use raftlens_net::internal::live::gather::{Backend, GatherError, Gathered, Purpose};
+use raftlens_net::internal::live::{JaegerQuery, LiveError, gather};
 use raftlens_tracer::analysis::Options;
 use raftlens_tracer::format::ReadReport;
-use raftlens_tracer::internal::live::gather::{self, Backend, GatherError, Gathered, Purpose};
-use raftlens_tracer::internal::live::{self, JaegerQuery, LiveError};
 
 use crate::args::usage::Usage;
 use crate::input::{databases, prometheus};

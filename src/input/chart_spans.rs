@@ -3,13 +3,13 @@
 use std::ops::ControlFlow;
 
 use anyhow::Result;
+use raftlens_analysis::internal::analysis::PassEnd;
+use raftlens_analysis::internal::attribution::{is_read, is_write};
+use raftlens_formats::internal::format::{remove_duplicates, tell_nodes_apart};
+use raftlens_model::internal::adoption::adopt;
+use raftlens_model::internal::assemble::{Assembly, remove_superseded};
+use raftlens_model::internal::profile;
 use raftlens_tracer::analysis::{Analysis, Options};
-use raftlens_tracer::internal::analysis::inputs::PassEnd;
-use raftlens_tracer::internal::analysis::spans::{is_read, is_write};
-use raftlens_tracer::internal::format::{remove_duplicates, tell_nodes_apart};
-use raftlens_tracer::internal::model::adoption::adopt;
-use raftlens_tracer::internal::model::assemble::{Assembly, remove_superseded};
-use raftlens_tracer::internal::model::profile;
 use raftlens_tracer::model::{Span, TraceSet};
 use raftlens_viz::CallFlowOptions;
 use raftlens_viz::internal::ProgramFlow;

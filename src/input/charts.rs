@@ -5,10 +5,10 @@ use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::internal::format::input::text::TextDecoder;
-use raftlens_tracer::internal::model::text::with_line_feeds;
-use raftlens_tracer::internal::show::document::figures;
-use raftlens_viz::internal::{Chart, included_files};
+use raftlens_analysis::internal::results::figures;
+use raftlens_formats::internal::format::TextDecoder;
+use raftlens_graph::internal::{Chart, included_files};
+use raftlens_model::internal::text::with_line_feeds;
 use raftlens_viz::{DotOptions, FlowGraph};
 
 use crate::args::usage::Usage;

@@ -5,10 +5,10 @@ use std::collections::HashSet;
 use anyhow::Result;
 use raftlens_backends::clickhouse::{ClickHouseError, ClickHouseQuery};
 use raftlens_backends::tempo::{TempoError, TempoQuery};
+use raftlens_net::internal::live;
+use raftlens_net::internal::live::gather::{Gathered, Purpose};
 use raftlens_tracer::analysis::Options;
 use raftlens_tracer::format::ReadReport;
-use raftlens_tracer::internal::live;
-use raftlens_tracer::internal::live::gather::{Gathered, Purpose};
 
 use crate::args::usage::Usage;
 use crate::input::backend::{gather_from, is_database, report_limit};

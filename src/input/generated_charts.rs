@@ -1,7 +1,7 @@
 //! Draws the recipes of `dot/` for any run of the reference store, without its source.
 
+use raftlens_graph::internal::{DrawnWords, Edits};
 use raftlens_tracer::model::TraceSet;
-use raftlens_viz::internal::{DrawnWords, Edits};
 use raftlens_viz::{CallFlow, CallFlowError, CallFlowOptions, FlowGraph, SpanSource};
 use serde::Deserialize;
 

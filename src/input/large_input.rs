@@ -7,10 +7,9 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::Result;
+use raftlens_analysis::internal::analysis::{PassEnd, read_in_chunks};
+use raftlens_analysis::internal::prepare::{InputNote, Observer, TraceIds, TraceQuery, Wanted};
 use raftlens_tracer::analysis::{Analysis, Input, Options};
-use raftlens_tracer::internal::analysis::inputs::{
-    InputNote, Observer, PassEnd, TraceIds, TraceQuery, Wanted, read_in_chunks,
-};
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::input::backend::is_live;

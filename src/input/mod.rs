@@ -30,20 +30,20 @@ use std::io::{BufRead, BufReader, IsTerminal as _};
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::analysis::{Analysis, Gap, Input, InputError, Options};
-use raftlens_tracer::format::{FormatError, ReadOptions, ReadReport, SpanStream, Warning};
-use raftlens_tracer::internal::analysis::inputs::{
+use raftlens_analysis::internal::prepare::{
     Directory, InputNote, Observer, Reader, describe_warning, files_below, split_requests,
 };
-use raftlens_tracer::internal::format::files::describe_overlaps;
-use raftlens_tracer::internal::format::{self, Notice};
-use raftlens_tracer::internal::live::gather::Purpose;
-use raftlens_tracer::internal::show::document::terminal;
+use raftlens_analysis::internal::show::terminal;
+use raftlens_formats::internal::format;
+use raftlens_formats::internal::format::{Notice, describe_overlaps};
+use raftlens_logs::readers::{Deduplicator, NodeNames};
+use raftlens_net::internal::live::gather::Purpose;
+use raftlens_tracer::analysis::{Analysis, Gap, Input, InputError, Options};
+use raftlens_tracer::format::{FormatError, ReadOptions, ReadReport, SpanStream, Warning};
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::input::backend::{gather, has_traces, is_live, read_live, trace_url};
 use crate::input::input_options::InputOptions;
-use crate::input::logs::{Deduplicator, NodeNames};
 use crate::output::input_names::{source_name, source_names};
 use crate::output::{error_chain, file, note, progress, redaction};
 
@@ -93,7 +93,7 @@ fn accept(input: &str, mut report: ReadReport, options: &InputOptions) -> Result
         note!("{name}: {}", describe_warning(warning, &report.traces));
     }
     warn_of_damage(&name, &report.traces);
-    raftlens_tracer::internal::model::assemble::remove_superseded(&mut report.traces);
+    raftlens_model::internal::assemble::remove_superseded(&mut report.traces);
     Ok(prepare(report.traces, options))
 }
 

@@ -6,9 +6,9 @@ use anyhow::Result;
 use raftlens_metrics::prometheus::{
     PROMETHEUS_SCHEME, PrometheusError, PrometheusQuery, fetch_dump,
 };
+use raftlens_net::internal::live::dump_url;
 use raftlens_tracer::analysis::{Moment, Options};
 use raftlens_tracer::format::ReadReport;
-use raftlens_tracer::internal::live::dump_url;
 
 use crate::args::usage::Usage;
 use crate::input::backend::now_ns;

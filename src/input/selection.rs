@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use raftlens_tracer::internal::show::selection::Selection;
+use raftlens_analysis::internal::show::Selection;
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 /// Explains why the filters matched no trace.

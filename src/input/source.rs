@@ -5,7 +5,7 @@ use std::env;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::internal::show::document::figures;
+use raftlens_analysis::internal::results::figures;
 use raftlens_viz::from_source::{
     Features, ScipIndex, SkippedSource, SourceError, SourceGraph, SourceModel,
 };

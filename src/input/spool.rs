@@ -6,9 +6,9 @@ use std::io::{self, BufReader, Cursor, Read, Seek as _, Write as _};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Context as _, Result};
+use raftlens_analysis::internal::prepare::Reader;
+use raftlens_formats::internal::format;
 use raftlens_tracer::format::{InputFormat, ReadOptions};
-use raftlens_tracer::internal::analysis::inputs::Reader;
-use raftlens_tracer::internal::format;
 
 use crate::output::input_names::source_name;
 use crate::output::progress;

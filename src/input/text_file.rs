@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use encoding_rs::{UTF_16BE, UTF_16LE, mem};
-use raftlens_tracer::internal::format::input::text::{TextDecoder, has_byte_order_mark};
-use raftlens_tracer::internal::model::text::with_line_feeds;
-use raftlens_viz::internal::declares_latin1;
+use raftlens_formats::internal::format::{TextDecoder, has_byte_order_mark};
+use raftlens_graph::internal::declares_latin1;
+use raftlens_model::internal::text::with_line_feeds;
 use thiserror::Error;
 
 use crate::output::note;

@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use anyhow::Result;
+use raftlens_analysis::internal::analysis::Replayed;
+use raftlens_analysis::internal::prepare::TraceQuery;
+use raftlens_model::internal::view::LOGGED_AUDIT_ID;
 use raftlens_tracer::analysis::{Analysis, Input};
-use raftlens_tracer::internal::analysis::inputs::{Replayed, TraceQuery};
-use raftlens_tracer::internal::model::view::LOGGED_AUDIT_ID;
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::args::usage::Usage;
@@ -116,7 +117,7 @@ fn with_prefix(traces: &TraceSet, key: &str, start: &str) -> Option<TraceId> {
 // Test helpers may panic.
 #[allow(clippy::unwrap_used)]
 mod tests {
-    use raftlens_tracer::internal::format::foreign_trace_id;
+    use raftlens_formats::internal::format::foreign_trace_id;
     use raftlens_tracer::model::Span;
 
     use super::*;

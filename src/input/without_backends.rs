@@ -1,9 +1,9 @@
 //! Takes the place of `databases` in a build without the feature `backends`.
 
 use anyhow::Result;
+use raftlens_net::internal::live::gather::{Gathered, Purpose};
 use raftlens_tracer::analysis::Options;
 use raftlens_tracer::format::ReadReport;
-use raftlens_tracer::internal::live::gather::{Gathered, Purpose};
 
 use crate::args::without::missing;
 

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use raftlens_tracer::internal::format::files::Overlap;
+use raftlens_formats::internal::format::Overlap;
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 pub(crate) struct NodeNames;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use raftlens_tracer::internal::analysis::inputs::{MAX_NAMED, list_names};
-use raftlens_tracer::internal::live;
+use raftlens_analysis::internal::prepare::{MAX_NAMED, list_names};
+use raftlens_net::internal::live;
 
 use crate::output::redaction;
 

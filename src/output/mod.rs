@@ -16,7 +16,8 @@ use std::process::ExitCode;
 use std::sync::atomic::{AtomicU8, Ordering};
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::internal::show::document::{Document, terminal};
+use raftlens_analysis::internal::show::document::Document;
+use raftlens_analysis::internal::show::terminal;
 
 /// Maximum size of a standalone page, in bytes: small enough to email.
 pub(crate) const MAX_PAGE_BYTES: usize = 5_000_000;

@@ -7,7 +7,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use raftlens_tracer::internal::show::document::terminal;
+use raftlens_analysis::internal::show::terminal;
 
 use crate::output::input_names::short_name;
 

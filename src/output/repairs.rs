@@ -3,9 +3,9 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use raftlens_tracer::internal::model::repair::{Repairs, repair};
-use raftlens_tracer::internal::show::document::Document;
-use raftlens_tracer::internal::show::text::caveats;
+use raftlens_analysis::internal::show::caveats;
+use raftlens_analysis::internal::show::document::Document;
+use raftlens_model::internal::repair::{Repairs, repair};
 use raftlens_tracer::model::TraceSet;
 
 use crate::output::note;

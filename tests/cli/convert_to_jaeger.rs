@@ -9,11 +9,11 @@ use std::time::{Duration, SystemTime};
 
 use expect_test::expect;
 use flate2::read::GzDecoder;
+use raftlens_formats::internal::format;
 use raftlens_test_support::http::{Request, Server, response};
 use raftlens_test_support::ports::reserved_address;
 use raftlens_test_support::snapshot::lines_with;
 use raftlens_tracer::format::Format;
-use raftlens_tracer::internal::format;
 use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, Status, TraceId, TraceSet, Value};
 use tempfile::TempDir;
 

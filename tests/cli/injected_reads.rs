@@ -142,12 +142,10 @@ fn shares_sum_to_the_whole_and_little_is_unattributed_long_test() {
         let path = directory.path().join(format!("seed-{seed}.otlp.jsonl"));
         let file = std::io::BufReader::new(std::fs::File::open(&path).unwrap());
         let traces = raftlens_tracer::format::read(file).unwrap().traces;
-        let assembly = raftlens_tracer::internal::model::assemble::Assembly::new(&traces);
-        for root in raftlens_tracer::internal::attribution::raft::attribution::reads(&assembly) {
-            let read = raftlens_tracer::internal::attribution::raft::attribution::attribute(
-                &assembly, root,
-            )
-            .unwrap();
+        let assembly = raftlens_model::internal::assemble::Assembly::new(&traces);
+        for root in raftlens_analysis::internal::attribution::reads(&assembly) {
+            let read =
+                raftlens_analysis::internal::attribution::attribute(&assembly, root).unwrap();
             let sum: u64 = read.shares.iter().map(|share| share.to_ns - share.from_ns).sum();
             assert_eq!(sum, read.duration_ns, "{read:?}");
             let none = read.in_state_ns(raftlens_tracer::model::WaitState::Unattributed);

@@ -5,8 +5,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use raftlens_formats::internal::format;
 use raftlens_tracer::format::Format;
-use raftlens_tracer::internal::format;
 use raftlens_tracer::model::{Span, Status, TraceId, TraceSet};
 
 use crate::program;

@@ -5,11 +5,13 @@ use std::collections::{BTreeSet, HashSet};
 use std::fs;
 use std::ops::Range;
 
+use raftlens_analysis::internal::show::{
+    ActivationKind, Incident, MarkKind, MessageKind, RequestView,
+};
+use raftlens_model::internal::view::SpanView as _;
+use raftlens_test_support::svg::accented;
 use raftlens_test_support::{Sweep, synthetic_services};
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Place, Retain, analyze};
-use raftlens_tracer::internal::model::view::SpanView as _;
-use raftlens_tracer::internal::show::incident::{Incident, MarkKind};
-use raftlens_tracer::internal::show::request_view::{ActivationKind, MessageKind, RequestView};
 use raftlens_tracer::model::{
     Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
@@ -19,7 +21,6 @@ use roxmltree::{Document, Node};
 use crate::production::{Run, seeds};
 use crate::program::stdout_of_line;
 use crate::sequence::assert_legible;
-use raftlens_test_support::svg::accented;
 
 const MS: u64 = 1_000_000;
 

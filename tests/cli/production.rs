@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use raftlens_formats::internal::format;
 use raftlens_tracer::analysis::{
     Analysis, Cause, Confidence, Finding, GapKind, Options, Place, Report,
 };
 use raftlens_tracer::format::Format;
-use raftlens_tracer::internal::format;
 use raftlens_tracer::model::{Span, TraceSet};
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;

@@ -120,7 +120,7 @@ fn a_root_that_follows_from_a_request_is_its_work() {
     for (extra_ms, is_awaited) in [(0, true), (900, false)] {
         let sandbox = record(|number, delay| {
             let request = future(number, 1, "request", [0, 50 + delay]);
-            let link = raftlens_tracer::internal::model::profile::inferred_link((
+            let link = raftlens_model::internal::profile::inferred_link((
                 request.trace_id,
                 request.span_id,
             ));

@@ -1,8 +1,8 @@
 //! Every output shows each row of the tables of stages and of causes, and no span that has no row.
 
+use raftlens_model::read_stages::{STAGES, StageRole};
 use raftlens_tracer::analysis::Cause;
 use raftlens_tracer::format::Format;
-use raftlens_tracer::internal::model::read_stages::{STAGES, StageRole};
 use raftlens_tracer::model::{Span, SpanId};
 use serde_json::Value;
 

@@ -5,16 +5,16 @@ use std::ops::Range;
 use std::path::Path;
 
 use expect_test::expect;
+use raftlens_analysis::internal::show::{ActivationKind, Emphasis, RequestView};
 use raftlens_test_support::snapshot::lines_with;
+use raftlens_test_support::svg::accented;
 use raftlens_tracer::analysis::{Analysis, Options};
-use raftlens_tracer::internal::show::request_view::{ActivationKind, Emphasis, RequestView};
 use raftlens_tracer::model::{
     Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
 use raftlens_viz::sequence::{mermaid, svg};
 
 use crate::program;
-use raftlens_test_support::svg::accented;
 
 const US: u64 = 1_000;
 

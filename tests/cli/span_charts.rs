@@ -1,9 +1,9 @@
 //! Charts of spans in the CLI: the library's chart, an author's options and recipes, `check` and `diff`.
 
 use expect_test::expect;
+use raftlens_model::internal::profile::inferred_link;
 use raftlens_test_support::snapshot::lines_with;
 use raftlens_tracer::format::Format;
-use raftlens_tracer::internal::model::profile::inferred_link;
 use raftlens_tracer::model::{
     Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };

@@ -5,10 +5,10 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use raftlens_formats::internal::format;
 use raftlens_test_support::http::{Server, response};
 use raftlens_test_support::ports::reserved_address;
 use raftlens_tracer::format::Format;
-use raftlens_tracer::internal::format;
 use raftlens_tracer::model::Status;
 
 use crate::program;

@@ -109,7 +109,7 @@ fn the_readme_shows_the_body_of_cluster_to_cause() {
 #[ignore = "medium: slow without optimization"]
 fn own_opentelemetry_exports_a_fault_that_the_analysis_names_medium_test() {
     let _turn = real_time_turn();
-    use raftlens_tracer::internal::receiver::{Receiver, Settings};
+    use raftlens_net::internal::receiver::{Receiver, Settings};
 
     let out = tempfile::tempdir().expect("a folder");
     let (path, runtime) = (out.path().join("sent.otlp.jsonl"), tokio::runtime::Runtime::new());

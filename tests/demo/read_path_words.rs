@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use raftlens_graph::internal::draw_with_geometry;
+use raftlens_graph::internal::recipe::Recipe;
 use raftlens_tracer::model::TraceSet;
-use raftlens_viz::internal::draw_with_geometry;
-use raftlens_viz::internal::recipe::Recipe;
 use raftlens_viz::{CallFlow, CallFlowOptions, EdgeKind, FlowGraph, NodeKind, SpanSource};
 
 use crate::stage_charts::{CORE, DEMO_SPANS, from_source, script_spans};

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, LazyLock};
 
+use raftlens_graph::internal::recipe::Recipe;
 use raftlens_test_support::snapshot::assert_snapshot;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::SourceModel;
-use raftlens_viz::internal::recipe::Recipe;
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, FlowGraph, Format, SpanSource, draw};
 use serde_json::{Value, json};
 

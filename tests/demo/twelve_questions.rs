@@ -196,7 +196,7 @@ fn six_who_acknowledged_it_and_when_long_test() {
 #[ignore = "long: several simulated runs"]
 fn seven_the_wait_for_the_quorum_the_apply_loop_and_the_line_long_test() {
     let nanoseconds = |text: &str| {
-        raftlens_tracer::internal::model::duration::parse_duration(&text.replace(' ', "")).unwrap()
+        raftlens_model::internal::duration::parse_duration(&text.replace(' ', "")).unwrap()
     };
     for (cause, larger) in [("quorum_network", 0), ("apply_lag_leader", 1), ("head_of_line", 2)] {
         let run = Planted::new(cause);
@@ -236,7 +236,7 @@ fn eight_the_hop_to_the_leader_and_nine_what_was_asked_again_long_test() {
 fn ten_the_snapshot_long_test() {
     let run = Planted::new("engine_snapshot");
     let strength = run.what["strength_ns"].as_u64().unwrap();
-    let shown = raftlens_tracer::internal::model::duration::write_duration(strength);
+    let shown = raftlens_model::internal::duration::write_duration(strength);
     all(&run.answers("engine_snapshot", "snapshot", Sweep::All), &shown);
 }
 

@@ -8,8 +8,8 @@ use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
 
+use raftlens_analysis::internal::results::wait_label;
 use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::internal::analysis::spans::wait_label;
 use raftlens_tracer::model::WaitState;
 use roxmltree::Document;
 use serde_json::Value;

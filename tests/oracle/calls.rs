@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use raftlens_analysis::internal::show::JaegerExport;
 use raftlens_core::sim::CallRecord;
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Place, Population, Retain, WaitState};
-use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, draw};
 use rand::rngs::SmallRng;

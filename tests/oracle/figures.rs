@@ -1,8 +1,8 @@
 //! Compares what each finding says beyond its label with the truth: its counts, period, lengths, chain and
 //! rank, and the voters of its quorums.
 
+use raftlens_model::internal::duration::parse_duration;
 use raftlens_tracer::analysis::{Confidence, Finding, Place};
-use raftlens_tracer::internal::model::duration::parse_duration;
 
 use crate::properties::{family, is_at};
 use crate::run::{Issued, Run, describe};

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use expect_test::expect;
+use raftlens_model::internal::duration::parse_duration;
 use raftlens_tracer::analysis::{Analysis, Budget, Options, Population};
-use raftlens_tracer::internal::model::duration::parse_duration;
 
 use crate::run::record;
 

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
+use raftlens_analysis::internal::show::JaegerExport;
 use raftlens_core::ReadMode;
 use raftlens_core::sim::AskRead;
+use raftlens_model::internal::duration::parse_duration;
 use raftlens_tracer::analysis::{Analysis, Options, Retain};
 use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::internal::model::duration::parse_duration;
-use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
 use raftlens_tracer::model::{Status, TraceSet, Value};
 use raftlens_viz::page::Page;
 

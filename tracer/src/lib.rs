@@ -57,9 +57,6 @@
 //! Recording never blocks the program on a file or a receiver and never makes it fail. Data that
 //! does not fit the buffers is dropped and counted (`Guard::counts`). No input makes a reader panic.
 
-#[doc(hidden)]
-pub mod internal;
-
 // A contrib crate registers itself, but only a crate that is named gets linked.
 #[cfg(feature = "logs")]
 use raftlens_logs as _;

@@ -1,8 +1,8 @@
 //! Lays out the text around a timeline, a sequence diagram or a waterfall: heading, legend and notes.
 
-use raftlens_graph::internal::{Line, Point, Rect};
+use raftlens_graph::internal::{Anchor, Line, Point, Rect};
 
-use crate::canvas::{Anchor, Font, INK, Paint, QUIET, SMALL, Svg, WIDTH, with_arrows};
+use crate::canvas::{Font, INK, Paint, QUIET, SMALL, Svg, WIDTH, with_arrows};
 
 /// The height of a line, as a multiple of its font size.
 const LINE_HEIGHT: f64 = 1.35;

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use raftlens_tracer::internal::model::duration::write_duration;
+use raftlens_model::internal::duration::write_duration;
 
 /// Maps a period in nanoseconds to the pixels from `left` to `right`.
 #[derive(Clone, Debug)]

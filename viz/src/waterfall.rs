@@ -6,14 +6,14 @@
 
 use std::ops::Range;
 
-use raftlens_graph::internal::{Point, Rect};
-use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::show::document::figures::{count, percent};
-use raftlens_tracer::internal::show::request_view::{RequestView, ViewRow};
+use raftlens_analysis::internal::results::figures::{count, percent};
+use raftlens_analysis::internal::show::{RequestView, ViewRow};
+use raftlens_graph::internal::{Anchor, Point, Rect};
+use raftlens_model::internal::duration::write_duration;
 
 use crate::canvas::{
-    Anchor, FAILED, FAINT, FINDING, Font, GRID, GROUND, INK, MARGIN, OTHER, Paint, QUIET, SMALL,
-    Svg, WAIT, WIDTH,
+    FAILED, FAINT, FINDING, Font, GRID, GROUND, INK, MARGIN, OTHER, Paint, QUIET, SMALL, Svg, WAIT,
+    WIDTH,
 };
 use crate::captions::{Legend, TextBlock, draw_swatch};
 use crate::scale::{Scale, round_duration, round_step};

@@ -8,9 +8,10 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::Args;
-use raftlens_tracer::internal::analysis::catalog::{self, Advice, Entry};
-use raftlens_tracer::internal::show::document::Align::Left;
-use raftlens_tracer::internal::show::document::{Document, Table};
+use raftlens_analysis::internal::report::catalog;
+use raftlens_analysis::internal::report::catalog::{Advice, Entry};
+use raftlens_analysis::internal::show::document::Align::Left;
+use raftlens_analysis::internal::show::document::{Document, Table};
 use serde_json::{Value, json};
 
 use crate::args::help;

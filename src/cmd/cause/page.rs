@@ -2,7 +2,8 @@
 //!
 //! The page is a snapshot.
 
-use raftlens_tracer::internal::analysis::catalog::{self, Advice, Entry};
+use raftlens_analysis::internal::report::catalog;
+use raftlens_analysis::internal::report::catalog::{Advice, Entry};
 
 const PAGE: &str = "docs/causes.md";
 

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use anyhow::{Error, Result, bail};
-use raftlens_tracer::internal::show::document::figures;
-use raftlens_viz::internal::ChartLanguage;
+use raftlens_analysis::internal::results::figures;
+use raftlens_graph::internal::ChartLanguage;
 
 use super::CheckArgs;
 use crate::cmd::Usage;

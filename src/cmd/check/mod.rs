@@ -10,8 +10,9 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
-use raftlens_tracer::internal::show::document::{Document, figures};
-use raftlens_viz::internal::check::CheckOptions;
+use raftlens_analysis::internal::results::figures;
+use raftlens_analysis::internal::show::document::Document;
+use raftlens_graph::internal::CheckOptions;
 use serde_json::json;
 
 use crate::args::feature_args::FeatureArgs;

@@ -4,15 +4,16 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
+use raftlens_analysis::internal::analysis::missing_stages;
+use raftlens_analysis::internal::attribution::{Capability, Coverage};
+use raftlens_analysis::internal::prepare::defects;
+use raftlens_analysis::internal::prepare::defects::Defect;
+use raftlens_analysis::internal::results::figures;
+use raftlens_analysis::internal::show::caveats;
+use raftlens_analysis::internal::show::document::Align::{Left, Right};
+use raftlens_analysis::internal::show::document::{Document, DocumentOptions, Table};
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_tracer::analysis::{Gap, GapKind};
-use raftlens_tracer::internal::analysis::inputs::defects::{self, Defect};
-use raftlens_tracer::internal::analysis::inputs::{
-    Capability, Coverage, is_benign, missing_stages,
-};
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::show::document::Align::{Left, Right};
-use raftlens_tracer::internal::show::document::{Document, DocumentOptions, Table, figures};
-use raftlens_tracer::internal::show::text::caveats;
 use serde_json::json;
 
 use crate::cmd::report_args::explain_command;
@@ -40,7 +41,7 @@ pub(super) fn run(
         }
     }
 
-    let has_defect = !defects.iter().all(is_benign)
+    let has_defect = !defects.iter().all(|defect| defect.kind.is_benign())
         || coverage.gaps.iter().any(|gap| defect_label(gap).is_some());
     Ok(if has_defect { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }

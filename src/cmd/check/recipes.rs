@@ -3,8 +3,10 @@
 use std::path::PathBuf;
 
 use anyhow::{Context as _, Result, ensure};
-use raftlens_tracer::internal::show::document::{Document, figures};
-use raftlens_viz::internal::recipe::{self, Change, SnapshotChangeKind};
+use raftlens_analysis::internal::results::figures;
+use raftlens_analysis::internal::show::document::Document;
+use raftlens_graph::internal::recipe;
+use raftlens_graph::internal::recipe::{Change, SnapshotChangeKind};
 use serde_json::{Value, json};
 
 use crate::cmd::source_charts::Loader;

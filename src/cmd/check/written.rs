@@ -1,9 +1,11 @@
 //! Checks the hand-written charts of a file, fixes a DOT file, and reports the results.
 
 use anyhow::Result;
-use raftlens_tracer::internal::show::document::{Document, figures};
-use raftlens_viz::internal::check::{CheckOptions, Mismatch, fix};
-use raftlens_viz::internal::{ChartLanguage, Evidence, Findings, Remark, WrittenChart};
+use raftlens_analysis::internal::results::figures;
+use raftlens_analysis::internal::show::document::Document;
+use raftlens_graph::internal::{
+    ChartLanguage, CheckOptions, Evidence, Findings, Mismatch, Remark, WrittenChart, fix,
+};
 use serde_json::{Value, json};
 
 use crate::input::written_charts::NamedFile;

@@ -1,11 +1,13 @@
 //! Counts what `convert` writes, what the format loses of it, and what a viewer will not show.
 
+use raftlens_analysis::internal::prepare::TraceIds;
+use raftlens_analysis::internal::results::figures;
+use raftlens_analysis::internal::show::viewer::{DisplayError, Fault};
+use raftlens_analysis::internal::show::{JaegerExport, viewer};
+use raftlens_formats::internal::format;
+use raftlens_formats::internal::format::{Detail, Loss, Losses};
+use raftlens_formats::internal::parents::Parents;
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::internal::analysis::inputs::TraceIds;
-use raftlens_tracer::internal::format::{self, Detail, Loss, Losses};
-use raftlens_tracer::internal::show::document::figures;
-use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
-use raftlens_tracer::internal::show::viewer::{self, DisplayError, Fault, Parents};
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::cmd::convert::shift::Shift;

@@ -13,18 +13,18 @@ use std::time::SystemTime;
 
 use anyhow::{Context as _, Result, bail};
 use clap::Args;
+use raftlens_analysis::internal::attribution::is_store_span;
+use raftlens_analysis::internal::prepare::Origin;
+use raftlens_analysis::internal::results::figures;
+use raftlens_analysis::internal::show::viewer::{DisplayError, Fault};
+use raftlens_analysis::internal::show::{JaegerExport, Selection, Slow, typical_traces};
+use raftlens_formats::internal::format;
+use raftlens_formats::internal::format::Loss;
+use raftlens_formats::internal::format::enclosed::Embedding;
+use raftlens_model::internal::duration::parse_duration;
+use raftlens_net::internal::live::gather::Purpose;
 use raftlens_tracer::analysis::{Analysis, Options};
 use raftlens_tracer::format::{Format, Warning};
-use raftlens_tracer::internal::analysis::inputs::Origin;
-use raftlens_tracer::internal::analysis::spans::is_store_span;
-use raftlens_tracer::internal::format::enclosed::Embedding;
-use raftlens_tracer::internal::format::{self, Loss};
-use raftlens_tracer::internal::live::gather::Purpose;
-use raftlens_tracer::internal::model::duration::parse_duration;
-use raftlens_tracer::internal::show::document::figures;
-use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
-use raftlens_tracer::internal::show::selection::{Selection, Slow, typical_traces};
-use raftlens_tracer::internal::show::viewer::{DisplayError, Fault};
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
 use raftlens_tracer::redact::{self, Redaction};
 use serde_json::json;
@@ -311,7 +311,7 @@ fn convert(
     target: Target<'_>,
     converted: &mut Converted,
 ) -> Result<TraceSet> {
-    input::logs::strip_details(&mut traces);
+    raftlens_logs::readers::strip_details(&mut traces);
     args.redaction(target).apply(&mut traces);
 
     let (selection, has_view) = (args.selection(&traces)?, args.has_view(target, &traces));

@@ -4,11 +4,12 @@ use std::ops::ControlFlow;
 use std::{io, mem};
 
 use anyhow::{Result, bail};
+use raftlens_analysis::internal::analysis::Replayed;
+use raftlens_analysis::internal::attribution::{is_read, is_write};
+use raftlens_analysis::internal::prepare::{TraceIds, Wanted};
+use raftlens_analysis::internal::show::Selected;
+use raftlens_formats::internal::format::ChunkWriter;
 use raftlens_tracer::analysis::{Analysis, Retain};
-use raftlens_tracer::internal::analysis::inputs::{Replayed, TraceIds, Wanted};
-use raftlens_tracer::internal::analysis::spans::{is_read, is_write};
-use raftlens_tracer::internal::format::ChunkWriter;
-use raftlens_tracer::internal::show::selection::Selected;
 use raftlens_tracer::model::TraceSet;
 
 use crate::cmd::convert::converted::Converted;
@@ -73,7 +74,7 @@ pub(super) fn export(
     converted.set_example(analysis, traces);
     let mut annotator = selected.as_ref().map(|slow| selection.annotator(slow, analysis));
     let mut convert = |mut chunk: TraceSet| {
-        crate::input::logs::strip_details(&mut chunk);
+        raftlens_logs::readers::strip_details(&mut chunk);
         if let Some(annotator) = &mut annotator {
             annotator.annotate(&mut chunk);
         }

@@ -4,8 +4,8 @@ use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
+use raftlens_net::internal::live::OtlpSender;
 use raftlens_tracer::format::Format;
-use raftlens_tracer::internal::live::OtlpSender;
 
 use crate::cmd::Usage;
 use crate::cmd::convert::ConvertArgs;

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
+use raftlens_model::read_stages::STAGES;
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::internal::model::read_stages::STAGES;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::{
     CallFlow, CallFlowError, CallFlowOptions, DrawOptions, Engine, FlowGraph, NodeId, draw,

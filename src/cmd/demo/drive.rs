@@ -4,8 +4,8 @@ use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context as _, Result, bail};
+use raftlens_analysis::Cause;
 use raftlens_core::{Client, Cluster, ClusterConfig, Config, Error, ReadFrom, RegionId, StoreId};
-use raftlens_tracer::internal::analysis::figures::Cause;
 
 use crate::cmd::demo::faults::Fault;
 use crate::cmd::demo::{Progress, conditions, incident};
@@ -117,7 +117,7 @@ impl Driver {
     }
 
     async fn inject_faults(&self, progress: &Progress) -> Result<Vec<Fault>> {
-        use conditions::{disk, lag, leader, lease, refused};
+        use crate::cmd::demo::conditions::{disk, lag, leader, lease, refused};
         type Scenario<'a> = std::pin::Pin<Box<dyn Future<Output = Result<()>> + 'a>>;
         let first_leader = self.leader().await?;
         let scenarios: [(&str, &[Cause], Scenario<'_>); 8] = [

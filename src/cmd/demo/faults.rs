@@ -6,12 +6,13 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::results::figures::count;
+use raftlens_analysis::internal::show::document::Align::{Left, Right};
+use raftlens_analysis::internal::show::document::{Document, Table};
 use raftlens_core::StoreId;
+use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_tracer::analysis::{Analysis, Population};
-use raftlens_tracer::internal::analysis::figures::Cause;
-use raftlens_tracer::internal::show::document::Align::{Left, Right};
-use raftlens_tracer::internal::show::document::figures::{count, duration};
-use raftlens_tracer::internal::show::document::{Document, Table};
 use serde::Serialize;
 
 /// One injected fault.

@@ -5,12 +5,11 @@ use std::collections::HashSet;
 use std::ops::Range;
 
 use anyhow::{Context as _, Result};
+use raftlens_analysis::Cause;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::read_stages::StageRole;
+use raftlens_model::read_stages::StageRole::{ApplyReads, Inspect, Propose, Route};
 use raftlens_tracer::analysis::{Analysis, Finding, Population, Request};
-use raftlens_tracer::internal::analysis::figures::Cause;
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::read_stages::StageRole::{
-    self, ApplyReads, Inspect, Propose, Route,
-};
 use raftlens_tracer::model::{Span, Status, TraceId, TraceSet};
 use raftlens_viz::sequence::Sequence;
 use raftlens_viz::{CallFlow, CallFlowOptions};

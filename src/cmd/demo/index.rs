@@ -1,10 +1,11 @@
 //! The demo's start page. It opens with one incident, and then has the three uses and the other faults.
 
+use raftlens_analysis::internal::results::figures::count;
+use raftlens_analysis::internal::results::wait_label;
+use raftlens_analysis::internal::show::JaegerExport;
+use raftlens_graph::internal::Markup;
+use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_tracer::analysis::{Analysis, Population, Request};
-use raftlens_tracer::internal::analysis::spans::wait_label;
-use raftlens_tracer::internal::show::document::figures::{count, duration};
-use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
-use raftlens_viz::internal::Markup;
 
 use super::conditions::disk::FSYNC_DELAY;
 use super::faults::{self, Fault, Found};

@@ -1,9 +1,9 @@
 //! Draws the spans that Jaeger gets of one read, as rows with bars on one time axis.
 
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::show::document::figures::duration;
+use raftlens_graph::internal::Markup;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
-use raftlens_viz::internal::Markup;
 
 /// Returns an HTML table of a trace in the Jaeger export; empty if that lacks the trace.
 pub(super) fn table(view: &TraceSet, id: TraceId) -> String {

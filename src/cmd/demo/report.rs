@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use raftlens_tracer::internal::analysis::figures::Sketch;
-use raftlens_tracer::internal::model::read_stages::StageRole;
-use raftlens_tracer::internal::show::document::Align::{Left, Right};
-use raftlens_tracer::internal::show::document::figures::{count, duration};
-use raftlens_tracer::internal::show::document::{self, Document, DocumentOptions};
+use raftlens_analysis::internal::results::figures::count;
+use raftlens_analysis::internal::show::document;
+use raftlens_analysis::internal::show::document::Align::{Left, Right};
+use raftlens_analysis::internal::show::document::{Document, DocumentOptions};
+use raftlens_model::internal::duration::write_duration as duration;
+use raftlens_model::read_stages::StageRole;
+use raftlens_model::sketch::Sketch;
 use raftlens_tracer::model::{Span, TraceSet, Value};
 use serde_json::json;
 

@@ -5,10 +5,9 @@ use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
+use raftlens_analysis::internal::show::{JaegerExport, Selection, Slow, typical_traces};
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::format;
-use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
-use raftlens_tracer::internal::show::selection::{Selection, Slow, typical_traces};
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_viz::Engine;
 use raftlens_viz::page::Page;

@@ -1,8 +1,8 @@
 //! The table of `--what-if` for the incident of the demo's page.
 
 use anyhow::Result;
+use raftlens_graph::internal::Markup;
 use raftlens_tracer::model::TraceSet;
-use raftlens_viz::internal::Markup;
 
 use super::incident::{CAUSE, Incident};
 use super::index::add_row;

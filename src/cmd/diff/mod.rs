@@ -11,17 +11,16 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result, ensure};
 use clap::{Args, ValueEnum};
+use raftlens_analysis::internal::analysis::TwoRuns;
+use raftlens_analysis::internal::attribution::is_read;
+use raftlens_analysis::internal::results::{ComparedPart, Comparison, PartChange, figures};
+use raftlens_analysis::internal::show::document::Align::{Left, Right};
+use raftlens_analysis::internal::show::document::{Document, Table};
+use raftlens_analysis::internal::show::{findings, read_modes};
+use raftlens_graph::internal::{ChangeKind, DiffChange, Difference, Previous, diff};
+use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
-use raftlens_tracer::internal::analysis::figures::TwoRuns;
-use raftlens_tracer::internal::analysis::spans::{ComparedPart, Comparison, PartChange, is_read};
-use raftlens_tracer::internal::show::document::Align::{Left, Right};
-use raftlens_tracer::internal::show::document::figures::{self, duration};
-use raftlens_tracer::internal::show::document::{Document, Table};
-use raftlens_tracer::internal::show::text::findings;
-use raftlens_tracer::internal::show::text::read_modes;
 use raftlens_tracer::model::{TraceId, TraceSet};
-use raftlens_viz::internal::Previous;
-use raftlens_viz::internal::diff::{ChangeKind, DiffChange, Difference, diff};
 use raftlens_viz::{
     CallFlow, CallFlowOptions, DrawOptions, EdgeKind, FlowGraph, Format, Heat, Options, SpanSource,
     draw,

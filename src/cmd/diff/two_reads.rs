@@ -2,11 +2,11 @@
 
 use std::cmp::Reverse;
 
+use raftlens_analysis::internal::results::wait_label;
+use raftlens_analysis::internal::show::document::Align::{Left, Right};
+use raftlens_analysis::internal::show::document::{Document, Table};
+use raftlens_model::internal::duration::write_duration;
 use raftlens_tracer::analysis::{Analysis, Population, Request, WaitState};
-use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::show::document::Align::{Left, Right};
-use raftlens_tracer::internal::show::document::{Document, Table};
-use raftlens_tracer::internal::show::jaeger_export::wait_label;
 use serde_json::{Value, json};
 
 use crate::cmd::slow;

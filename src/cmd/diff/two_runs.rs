@@ -1,10 +1,10 @@
 //! Compares two runs in one table: their counts, their latencies, and where their time went.
 
+use raftlens_analysis::internal::analysis::{Pair, TwoRuns};
+use raftlens_analysis::internal::show::document::Align::{Left, Right};
+use raftlens_analysis::internal::show::document::Table;
+use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_tracer::analysis::Population;
-use raftlens_tracer::internal::analysis::figures::{Pair, TwoRuns};
-use raftlens_tracer::internal::show::document::Align::{Left, Right};
-use raftlens_tracer::internal::show::document::Table;
-use raftlens_tracer::internal::show::document::figures::duration;
 
 /// The paths and the steps of one population that get a row without `--verbose`, so that it fits a screen.
 const BRIEF_ROWS: usize = 5;

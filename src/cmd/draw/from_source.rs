@@ -5,20 +5,21 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use clap::ValueEnum;
+use raftlens_graph::internal::recipe::Recipe;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::{CallFlowError, Collapsed};
-use raftlens_viz::internal::recipe::Recipe;
 use raftlens_viz::{FlowGraph, SpanSource};
 
 use super::StyleArg;
 use super::{DrawArgs, HeatArg, recipes, write_chart};
 use crate::cmd::Usage;
-pub(super) use crate::cmd::source_charts::parts::PartArg;
 use crate::cmd::source_charts::published::is_editor_link;
 use crate::cmd::source_charts::{Loader, choice_name, paths, source_fit};
 use crate::input::input_options::InputOptions;
 use crate::output::picture::LayoutArg;
 use crate::output::{self, note};
+
+pub(super) use crate::cmd::source_charts::parts::PartArg;
 
 /// The values of `--notes`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

@@ -21,13 +21,13 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, ensure};
 use clap::Args;
+use raftlens_analysis::internal::prepare::{Wanted, defects};
+use raftlens_analysis::internal::results::figures;
+use raftlens_analysis::internal::show::Selection;
+use raftlens_graph::internal::{Chart, CollapseOptions, DEFAULT_MAX_NODES, Previous};
+use raftlens_logs::readers::join;
 use raftlens_tracer::analysis::{self, Analysis, Retain};
-use raftlens_tracer::internal::analysis::inputs::{Wanted, defects};
-use raftlens_tracer::internal::show::document::figures;
-use raftlens_tracer::internal::show::selection::Selection;
 use raftlens_tracer::model::{TraceId, TraceSet};
-use raftlens_viz::internal::{Chart, Previous};
-use raftlens_viz::internal::{CollapseOptions, DEFAULT_MAX_NODES};
 use raftlens_viz::{CallFlowOptions, FlowGraph, Heat, Options, SpanSource};
 
 use self::request::Request;
@@ -36,7 +36,6 @@ use crate::args::help;
 use crate::cmd::Usage;
 use crate::input::chart_spans::{self, ChartSpans, Streamed};
 use crate::input::input_options::InputOptions;
-use crate::input::logs::join;
 use crate::input::text_file;
 use crate::input::{charts, large_input, read_all, selection, trace_id};
 use crate::output::input_names::{short_name, source_names, to_paste};

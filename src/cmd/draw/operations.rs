@@ -4,8 +4,8 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::internal::show::document::figures;
-use raftlens_viz::internal::{RootOperation, root_operations};
+use raftlens_analysis::internal::results::figures;
+use raftlens_graph::internal::{RootOperation, root_operations};
 use raftlens_viz::{CallFlow, CallFlowError, CallFlowOptions, Drawn, FlowGraph, FromTraceError};
 
 use super::{DrawArgs, note_collapsed};

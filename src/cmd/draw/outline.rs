@@ -3,10 +3,10 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
+use raftlens_analysis::internal::attribution::is_read;
+use raftlens_analysis::internal::show::terminal;
+use raftlens_formats::internal::format::tell_nodes_apart;
 use raftlens_tracer::analysis::Retain;
-use raftlens_tracer::internal::analysis::spans::is_read;
-use raftlens_tracer::internal::format::tell_nodes_apart;
-use raftlens_tracer::internal::show::document::terminal;
 use raftlens_viz::CallFlowOptions;
 use raftlens_viz::internal::ProgramFlow;
 

@@ -4,17 +4,19 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use raftlens_tracer::internal::show::document::{figures, terminal};
-use raftlens_viz::internal::recipe::Recipe;
+use raftlens_analysis::internal::results::figures;
+use raftlens_analysis::internal::show::terminal;
+use raftlens_graph::internal::recipe::Recipe;
 
 use super::{DrawArgs, from_source};
 use crate::cmd::Usage;
-pub(super) use crate::cmd::source_charts::page::Page;
 use crate::cmd::source_charts::page::{self};
 use crate::cmd::source_charts::published::{Chart, Failures, PublishedFiles};
 use crate::cmd::source_charts::{Loader, paths};
 use crate::input::input_options::InputOptions;
 use crate::output::{self, note};
+
+pub(super) use crate::cmd::source_charts::page::Page;
 
 /// Returns the pages with recipes in the inputs; `None` if they have none.
 pub(super) fn find_pages(args: &DrawArgs) -> Result<Option<Vec<Page>>> {

@@ -3,8 +3,8 @@
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
+use raftlens_net::internal::live::gather::Purpose;
 use raftlens_tracer::analysis::{Analysis, Retain};
-use raftlens_tracer::internal::live::gather::Purpose;
 use raftlens_tracer::model::TraceId;
 use raftlens_viz::sequence::Sequence;
 

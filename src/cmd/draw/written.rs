@@ -4,11 +4,9 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, bail, ensure};
-use raftlens_tracer::internal::show::document::figures;
+use raftlens_analysis::internal::results::figures;
+use raftlens_graph::internal::{ChartLanguage, CheckOptions, merge_checked};
 use raftlens_tracer::model::TraceSet;
-use raftlens_viz::internal::ChartLanguage;
-use raftlens_viz::internal::check::CheckOptions;
-use raftlens_viz::internal::merge::merge_checked;
 use raftlens_viz::{FlowGraph, Heat};
 
 use super::{DrawArgs, from_source, generated, previous, write_chart};

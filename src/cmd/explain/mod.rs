@@ -16,15 +16,16 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
 use clap::{Args, ValueEnum};
+use raftlens_analysis::internal::analysis::MainRequest;
+use raftlens_analysis::internal::attribution::{assemble, critical_path, is_store_span};
+use raftlens_analysis::internal::report::catalog;
+use raftlens_analysis::internal::report::catalog::Entry;
+use raftlens_analysis::internal::show::caveats;
+use raftlens_analysis::internal::show::document::Document;
+use raftlens_logs::readers::join;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_net::internal::live::gather::Purpose;
 use raftlens_tracer::analysis::{Analysis, GapKind, Options, Request, Retain};
-use raftlens_tracer::internal::analysis::catalog::{self, Entry};
-use raftlens_tracer::internal::analysis::spans::{
-    MainRequest, assemble, critical_path, is_store_span,
-};
-use raftlens_tracer::internal::live::gather::Purpose;
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::show::document::Document;
-use raftlens_tracer::internal::show::text::caveats;
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
 use serde_json::{Value, json};
 
@@ -34,7 +35,6 @@ use crate::cmd::report_args::{ReportArgs, explain_command};
 use crate::input::analysis_args::{AnalysisArgs, check_selection};
 use crate::input::backend::is_live;
 use crate::input::input_options::InputOptions;
-use crate::input::logs::join;
 use crate::input::{WithContext, large_input, read_with_context, trace_id};
 use crate::output::input_names::source_names;
 use crate::output::picture::{FormatArg as PictureFormat, PictureArgs};

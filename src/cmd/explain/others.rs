@@ -3,14 +3,14 @@
 use std::collections::HashSet;
 
 use anyhow::{Result, bail};
+use raftlens_analysis::internal::analysis::{ChosenTrace, TraceSummary, WhyChosen};
+use raftlens_analysis::internal::show::document::Align::{Left, Right};
+use raftlens_analysis::internal::show::document::{Document, Table};
+use raftlens_analysis::internal::show::short_id;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::duration::write_duration as duration;
+use raftlens_model::read_stages::StageRole;
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::internal::analysis::inputs::TraceSummary;
-use raftlens_tracer::internal::analysis::spans::{ChosenTrace, WhyChosen};
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::read_stages::StageRole;
-use raftlens_tracer::internal::show::document::Align::{Left, Right};
-use raftlens_tracer::internal::show::document::figures::{duration, short_id};
-use raftlens_tracer::internal::show::document::{Document, Table};
 use raftlens_tracer::model::TraceId;
 use serde_json::{Value, json};
 

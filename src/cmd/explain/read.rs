@@ -3,19 +3,21 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use raftlens_analysis::internal::attribution::{
+    Attribution, ProblemKind, ThreadActivity, critical_path, problems,
+};
+use raftlens_analysis::internal::results::figures::count;
+use raftlens_analysis::internal::results::wait_label;
+use raftlens_analysis::internal::show::document::Align::{Left, Right};
+use raftlens_analysis::internal::show::document::{Document, Table};
+use raftlens_analysis::internal::show::{
+    JaegerExport, add_statement_rows, short_id, time_range, waits,
+};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::duration::write_duration;
 use raftlens_tracer::analysis::{
     Analysis, Confidence, Explanation, Population, Request, WaitState,
 };
-use raftlens_tracer::internal::analysis::spans::{
-    Attribution, ProblemKind, ThreadActivity, critical_path, problems,
-};
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::show::document::Align::{Left, Right};
-use raftlens_tracer::internal::show::document::figures::{count, short_id, time_range};
-use raftlens_tracer::internal::show::document::{Document, Table};
-use raftlens_tracer::internal::show::jaeger_export::{JaegerExport, wait_label};
-use raftlens_tracer::internal::show::waits::{self, add_statement_rows};
 use raftlens_tracer::model::ArcStr;
 use serde_json::{Value, json};
 

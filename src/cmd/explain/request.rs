@@ -3,17 +3,19 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
-use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::internal::analysis::spans::{
-    CriticalPath, Problem, RequestReasons, Step, StepKind, TimeRow, TimeTable, last_end_ns,
-    problems, sum_of_rows,
+use raftlens_analysis::internal::analysis::RequestReasons;
+use raftlens_analysis::internal::attribution::{
+    CriticalPath, Problem, Step, StepKind, TimeTable, last_end_ns, problems, sum_of_rows,
 };
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::view::SpanView as _;
-use raftlens_tracer::internal::show::document::Align::{Left, Right};
-use raftlens_tracer::internal::show::document::figures::{count, duration, short_id, time_range};
-use raftlens_tracer::internal::show::document::{Document, Table};
-use raftlens_tracer::internal::show::text::caveats;
+use raftlens_analysis::internal::results::TimeRow;
+use raftlens_analysis::internal::results::figures::count;
+use raftlens_analysis::internal::show::document::Align::{Left, Right};
+use raftlens_analysis::internal::show::document::{Document, Table};
+use raftlens_analysis::internal::show::{caveats, short_id, time_range};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::duration::write_duration as duration;
+use raftlens_model::internal::view::SpanView as _;
+use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::model::Span;
 use serde_json::{Value, json};
 

@@ -1,11 +1,11 @@
 //! The largest rows of a request's ledger, as a table.
 
-use raftlens_tracer::internal::analysis::spans::TimeRow;
-use raftlens_tracer::internal::show::document::Align::{Left, Right};
-use raftlens_tracer::internal::show::document::Table;
-use raftlens_tracer::internal::show::document::figures::{
-    count, duration, percents, whole_percent,
-};
+use raftlens_analysis::internal::results::TimeRow;
+use raftlens_analysis::internal::results::figures::{count, whole_percent};
+use raftlens_analysis::internal::show::document::Align::{Left, Right};
+use raftlens_analysis::internal::show::document::Table;
+use raftlens_analysis::internal::show::percents;
+use raftlens_model::internal::duration::write_duration as duration;
 use unicode_width::UnicodeWidthStr as _;
 
 use crate::output::columns::{truncate, truncate_among};

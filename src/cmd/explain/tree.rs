@@ -1,12 +1,12 @@
 //! The span tree of one request as a table, with a bar on the request's time axis.
 
-use raftlens_tracer::internal::analysis::spans::CriticalPath;
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::view::SpanView as _;
-use raftlens_tracer::internal::show::document::Align::{Left, Right};
-use raftlens_tracer::internal::show::document::Table;
-use raftlens_tracer::internal::show::document::figures::duration;
-use raftlens_tracer::internal::show::request_view::{RequestView, TreeOptions, ViewRow};
+use raftlens_analysis::internal::attribution::CriticalPath;
+use raftlens_analysis::internal::show::document::Align::{Left, Right};
+use raftlens_analysis::internal::show::document::Table;
+use raftlens_analysis::internal::show::{RequestView, TreeOptions, ViewRow};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::duration::write_duration as duration;
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_tracer::model::Span;
 use unicode_width::UnicodeWidthStr as _;
 

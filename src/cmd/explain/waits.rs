@@ -1,10 +1,10 @@
 //! The waits of one read or write, as a table that adds up to its latency.
 
-use raftlens_tracer::internal::analysis::spans::Attribution;
-use raftlens_tracer::internal::show::document::Align::{Left, Right};
-use raftlens_tracer::internal::show::document::Table;
-use raftlens_tracer::internal::show::document::figures::duration;
-use raftlens_tracer::internal::show::waits::{Wait, waits};
+use raftlens_analysis::internal::attribution::Attribution;
+use raftlens_analysis::internal::show::document::Align::{Left, Right};
+use raftlens_analysis::internal::show::document::Table;
+use raftlens_analysis::internal::show::waits::{Wait, waits};
+use raftlens_model::internal::duration::write_duration as duration;
 
 use super::bar::bar;
 

@@ -19,8 +19,8 @@ use std::time::Duration;
 use anyhow::{Context as _, Result};
 use clap::Args;
 use raftlens_backends::forward::{ForwardCounts, Forwarding, Keep, KeepError, Relay};
-use raftlens_tracer::internal::model::duration::parse_duration;
-use raftlens_tracer::internal::receiver::{Counts, Listen, Receiver, Settings};
+use raftlens_model::internal::duration::parse_duration;
+use raftlens_net::internal::receiver::{Counts, Listen, Receiver, Settings};
 
 use crate::args::byte_size::ByteSize;
 use crate::args::help;

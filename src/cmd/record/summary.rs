@@ -1,8 +1,8 @@
 //! The recorder's final summary of received and forwarded data, as text and JSON.
 
+use raftlens_analysis::internal::results::figures::count;
 use raftlens_backends::forward::{CauseCount, ForwardCounts, Signal, SignalCounts};
-use raftlens_tracer::internal::receiver::{Counts, Reason};
-use raftlens_tracer::internal::show::document::figures::count;
+use raftlens_net::internal::receiver::{Counts, Reason};
 use serde_json::{Value, json};
 
 /// Number of requests for signals other than traces.

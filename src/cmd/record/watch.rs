@@ -3,9 +3,9 @@
 use std::io::IsTerminal as _;
 use std::time::{Duration, Instant};
 
+use raftlens_analysis::internal::show::terminal;
 use raftlens_backends::forward::{ForwardCounts, Forwarder, Ongoing, Signal, SignalCounts};
-use raftlens_tracer::internal::receiver::{Counts, Receiver};
-use raftlens_tracer::internal::show::document::terminal;
+use raftlens_net::internal::receiver::{Counts, Receiver};
 
 use super::hook;
 use super::summary::other_signals;

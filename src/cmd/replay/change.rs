@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
+use raftlens_analysis::internal::attribution::WhatIf;
 use raftlens_core::sim::script::{MAX_TIME, Mistake, play};
 use raftlens_tracer::analysis::Cause;
-use raftlens_tracer::internal::analysis::figures::WhatIf;
 
 use super::fit::{LEVEL_TOLERANCE_NS, Level};
 use super::recording::{Asked, Delay, Id, Outage};

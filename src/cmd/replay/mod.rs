@@ -20,16 +20,17 @@ mod script;
 use std::ops::{ControlFlow, Range};
 
 use anyhow::Result;
+use raftlens_analysis::internal::analysis::PassEnd;
 use raftlens_tracer::analysis::Retain;
-use raftlens_tracer::internal::analysis::inputs::PassEnd;
 use raftlens_tracer::model::TraceSet;
 
 use crate::input::input_options::InputOptions;
 use crate::input::{self, backend, large_input};
+use recording::Recording;
+
 pub(crate) use change::Change;
 pub(crate) use outcome::Outcome;
 pub(crate) use predict::{Expected, Prediction, Replay, predict};
-use recording::Recording;
 pub(crate) use scenario::Scenario;
 
 /// The number of spans after which a trace is taken for complete: some seconds of a busy store.

@@ -1,7 +1,8 @@
 //! The figures of the reads of one run, and whether two runs agree.
 
+use raftlens_analysis::internal::results::figures::share;
 use raftlens_core::ReadMode;
-use raftlens_tracer::internal::show::document::figures::{duration, share};
+use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_tracer::model::Span;
 use raftlens_tracer::model::sketch::Sketch;
 

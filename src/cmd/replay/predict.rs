@@ -4,10 +4,11 @@ use std::io::{self, BufWriter, Write as _};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context as _, Result};
+use raftlens_analysis::internal::results::figures::share;
 use raftlens_core::sim::script::{PlayError, play};
+use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_tracer::analysis::{Cause, Options, analyze};
 use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::internal::show::document::figures::{duration, share};
 use tempfile::NamedTempFile;
 
 use super::change::{Change, ChangeError, Mechanism};

@@ -5,9 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::view::integer;
-use raftlens_tracer::internal::model::view::recorded::{DROPPED_TRACES, KEPT, SAMPLED};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::view::integer;
+use raftlens_model::internal::view::recorded::{DROPPED_TRACES, KEPT, SAMPLED};
 use raftlens_tracer::model::{Span, TraceSet};
 
 use super::fit::Sample;

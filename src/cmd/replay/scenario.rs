@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use raftlens_analysis::internal::results::figures::time_of_day;
 use raftlens_core::sim::script::{MAX_REPEATED, MAX_TIME};
-use raftlens_tracer::internal::show::document::figures::time_of_day;
 
 use super::NoReplay;
 use super::fit::{self, Level, Sample, Series};

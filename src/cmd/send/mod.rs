@@ -6,10 +6,11 @@ use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::internal::live::{OtlpSender, SendError};
-use raftlens_tracer::internal::model::stored_verdicts;
-use raftlens_tracer::internal::model::view::{Key, SpanView as _};
-use raftlens_tracer::internal::show::viewer::{self, Parents};
+use raftlens_analysis::internal::show::viewer;
+use raftlens_formats::internal::parents::Parents;
+use raftlens_model::internal::stored_verdicts;
+use raftlens_model::internal::view::{Key, SpanView as _};
+use raftlens_net::internal::live::{OtlpSender, SendError};
 use raftlens_tracer::model::{self, Attribute, TraceSet, Value};
 
 use crate::cmd::send::status::Status;

@@ -3,8 +3,8 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::{io, process, thread};
 
-use raftlens_tracer::internal::live::SendProgress;
-use raftlens_tracer::internal::show::document::figures;
+use raftlens_analysis::internal::results::figures;
+use raftlens_net::internal::live::SendProgress;
 use tokio::runtime::Builder;
 
 use crate::cmd::interrupt::Interrupt;

@@ -6,11 +6,12 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
+use raftlens_analysis::internal::analysis::Replayed;
+use raftlens_analysis::internal::prepare::{TraceIds, Wanted};
+use raftlens_analysis::internal::show::JaegerExport;
 use raftlens_core::sim::World;
 use raftlens_tracer::analysis::{Analysis, Class, Options, analyze};
 use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::internal::analysis::inputs::{Replayed, TraceIds, Wanted};
-use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, FlowGraph, Heat};
 

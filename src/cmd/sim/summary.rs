@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use raftlens_analysis::internal::results::figures::count;
 use raftlens_core::sim::Violation;
-use raftlens_tracer::internal::show::document::figures::count;
 use serde_json::{Value, json};
 
 use super::search::FoundViolation;

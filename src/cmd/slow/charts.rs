@@ -5,11 +5,11 @@ use std::collections::HashSet;
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
+use raftlens_analysis::internal::prepare::SLOWEST_PER_GROUP;
+use raftlens_analysis::internal::results::figures;
+use raftlens_analysis::internal::show::Incident;
+use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::internal::analysis::inputs::SLOWEST_PER_GROUP;
-use raftlens_tracer::internal::model::view::{Key, SpanView as _};
-use raftlens_tracer::internal::show::document::figures;
-use raftlens_tracer::internal::show::incident::Incident;
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 use super::picture::{self, Kind};

@@ -1,11 +1,12 @@
 //! JSON output of `raftlens slow`.
 
+use raftlens_analysis::internal::analysis::{Breakdown, SlowGroup, SlowRequest};
+use raftlens_analysis::internal::attribution::WhatIfOutcome;
+use raftlens_analysis::internal::prepare::clocks::ClockPair;
+use raftlens_analysis::internal::results::figures::{Difference, Operation, StateTotal};
+use raftlens_analysis::internal::show::{IncidentList, Listed};
+use raftlens_model::sketch::Sketch;
 use raftlens_tracer::analysis::{Analysis, Budget, Finding, Request};
-use raftlens_tracer::internal::analysis::figures::{
-    Breakdown, ClockPair, Difference, Operation, Sketch, SlowGroup, SlowRequest, StateTotal,
-    WhatIfOutcome,
-};
-use raftlens_tracer::internal::show::incident::{IncidentList, Listed};
 use serde_json::{Map, Value, json};
 
 /// The verdict on a normal request.

@@ -1,8 +1,10 @@
 //! The JSON report on store logs and metrics.
 
-use raftlens_tracer::internal::analysis::figures::{
-    Breakdown, DigestTotals, LogFinding, LogReport, LogSource, Occurrence, SlowGroup, WarningGroup,
+use raftlens_analysis::internal::analysis::{Breakdown, SlowGroup};
+use raftlens_analysis::internal::results::{
+    DigestTotals, LogFinding, LogReport, Occurrence, WarningGroup,
 };
+use raftlens_formats::internal::format::LogSource;
 use serde_json::{Value, json};
 
 use crate::cmd::slow::json as slow_json;

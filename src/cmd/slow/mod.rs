@@ -20,13 +20,13 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Args, ValueEnum};
+use raftlens_analysis::internal::prepare::Wanted;
+use raftlens_analysis::internal::results::figures;
+use raftlens_analysis::internal::show::document::Document;
+use raftlens_analysis::internal::show::{Text, caveats, terminal};
 use raftlens_tracer::analysis::{
     Analysis, Basis, Finding, Options, Predicate, ReasonKind, Retain, Test,
 };
-use raftlens_tracer::internal::analysis::figures;
-use raftlens_tracer::internal::analysis::inputs::Wanted;
-use raftlens_tracer::internal::show::document::{Document, terminal};
-use raftlens_tracer::internal::show::text::{Text, caveats};
 
 use crate::args::help;
 use crate::cmd::Usage;

@@ -4,10 +4,10 @@ use std::borrow::Cow;
 use std::path::Path;
 
 use anyhow::Result;
+use raftlens_analysis::internal::prepare::TraceIds;
+use raftlens_analysis::internal::show::Incident;
+use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_tracer::analysis::{Analysis, Finding, Pattern};
-use raftlens_tracer::internal::analysis::inputs::TraceIds;
-use raftlens_tracer::internal::model::view::{Key, SpanView as _};
-use raftlens_tracer::internal::show::incident::Incident;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::internal::read_budget_chart;
 use raftlens_viz::{CallFlow, CallFlowOptions, Heat};

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use anyhow::Result;
+use raftlens_analysis::internal::attribution::WhatIf;
+use raftlens_analysis::internal::show::document::{Align, Document, Table};
 use raftlens_tracer::analysis::{Analysis, Options, Population, Retain};
-use raftlens_tracer::internal::analysis::figures::WhatIf;
-use raftlens_tracer::internal::show::document::{Align, Document, Table};
 use raftlens_viz::{CallFlow, CallFlowOptions, Heat};
 use serde_json::{Value, json};
 

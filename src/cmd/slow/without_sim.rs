@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use anyhow::Result;
+use raftlens_analysis::internal::attribution::WhatIf;
+use raftlens_analysis::internal::show::document::Document;
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::internal::analysis::figures::WhatIf;
-use raftlens_tracer::internal::show::document::Document;
 use serde_json::Value;
 
 use crate::args::without::missing;

@@ -1,10 +1,10 @@
 //! The plain call graph of a source, reduced until it is legible.
 
 use anyhow::{Result, bail};
+use raftlens_graph::internal::fitted_font_size;
+use raftlens_graph::internal::recipe::Recipe;
 use raftlens_viz::FlowGraph;
 use raftlens_viz::from_source::{FlowOptions, SourceModel, callers_graph, flow_graph};
-use raftlens_viz::internal::fitted_font_size;
-use raftlens_viz::internal::recipe::Recipe;
 
 use crate::output::note;
 

@@ -4,8 +4,9 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::{Context as _, Result, anyhow};
-use raftlens_tracer::internal::model::text::with_line_feeds;
-use raftlens_viz::internal::recipe::{self, Block, Recipe};
+use raftlens_graph::internal::recipe;
+use raftlens_graph::internal::recipe::{Block, Recipe};
+use raftlens_model::internal::text::with_line_feeds;
 
 use super::paths;
 use crate::input::text_file::{self, TextFormat};

@@ -2,11 +2,11 @@
 //! `raftlens check --deny-cycles`.
 
 use clap::ValueEnum;
-use raftlens_tracer::internal::show::document::figures;
+use raftlens_analysis::internal::results::figures;
+use raftlens_graph::internal::fitted_font_size;
+use raftlens_graph::internal::recipe::Recipe;
 use raftlens_viz::FlowGraph;
 use raftlens_viz::from_source::{FlowOptions, PartKind, Parts, SourceGraph, flow_graph};
-use raftlens_viz::internal::fitted_font_size;
-use raftlens_viz::internal::recipe::Recipe;
 
 use super::call_graph::{DEFAULT_MAX_NODES, MIN_FONT_SIZE};
 use crate::input::source;

@@ -6,8 +6,9 @@ use std::{fs, io};
 
 use anyhow::{Context as _, Result, anyhow, bail};
 use percent_encoding::percent_decode_str;
+use raftlens_graph::internal::recipe;
+use raftlens_graph::internal::recipe::{Block, Recipe, Snapshot};
 use raftlens_viz::from_source::CallFlowError;
-use raftlens_viz::internal::recipe::{self, Block, Recipe, Snapshot};
 use raftlens_viz::{FlowGraph, Heat};
 
 use super::page::Page;

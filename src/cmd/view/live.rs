@@ -10,9 +10,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
+use raftlens_net::internal::receiver::{Listen, Receiver, Settings};
 use raftlens_tracer::analysis::SpanMapping;
 use raftlens_tracer::format;
-use raftlens_tracer::internal::receiver::{Listen, Receiver, Settings};
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::page::Live;
 use tempfile::TempDir;

@@ -18,10 +18,10 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
 use clap::Args;
+use raftlens_analysis::internal::prepare::Wanted;
+use raftlens_net::internal::live::gather::Purpose;
+use raftlens_net::internal::receiver::Listen;
 use raftlens_tracer::analysis::{Analysis, Options, Retain};
-use raftlens_tracer::internal::analysis::inputs::Wanted;
-use raftlens_tracer::internal::live::gather::Purpose;
-use raftlens_tracer::internal::receiver::Listen;
 use raftlens_viz::page::{CountedRequests, MetricsPage, Page};
 
 use crate::args::help;

@@ -6,8 +6,8 @@ use std::process::{Command, Stdio};
 use std::sync::{Arc, RwLock};
 
 use anyhow::{Context as _, Result};
+use raftlens_net::internal::receiver::Listen;
 use raftlens_tracer::analysis::SpanMapping;
-use raftlens_tracer::internal::receiver::Listen;
 use raftlens_viz::page::Page;
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;

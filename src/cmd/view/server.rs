@@ -13,7 +13,7 @@ use axum::http::header::{
 use axum::middleware::{self, Next};
 use axum::response::{Html, IntoResponse as _, Response};
 use axum::routing::{MethodRouter, get};
-use raftlens_tracer::internal::receiver::Connections;
+use raftlens_net::internal::receiver::Connections;
 use raftlens_viz::page::{METRICS_SHELL, Page, SHELL};
 use serde::Deserialize;
 use tokio::net::TcpListener;

@@ -4,9 +4,9 @@ use std::fs;
 use std::path::Path;
 
 use expect_test::expect;
+use raftlens_model::internal::duration::write_duration;
 use raftlens_test_support::{Sweep, untidy};
 use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::internal::model::duration::write_duration;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 

@@ -2,7 +2,7 @@
 //!
 //! The plans were written for this test after the formats of versions 4 to 8, and their rows computed by hand.
 
-use raftlens_tracer::internal::results::statement::StatementTimes;
+use raftlens_analysis::internal::results::StatementTimes;
 use serde_json::Value;
 
 use crate::program;

@@ -4,8 +4,7 @@
 use std::collections::BTreeSet;
 
 use raftlens_graph::DotOptions;
-use raftlens_graph::internal::check::CheckOptions;
-use raftlens_graph::internal::{ChartFile, Evidence, Run};
+use raftlens_graph::internal::{ChartFile, CheckOptions, Evidence, Run};
 use raftlens_model::internal::text::with_line_feeds;
 use raftlens_model::{Resource, Span, SpanId, TraceId, TraceSet};
 

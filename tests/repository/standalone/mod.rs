@@ -9,7 +9,7 @@ mod pages;
 use std::fs;
 use std::path::Path;
 
-use raftlens_tracer::internal::receiver::{Receiver, Settings};
+use raftlens_net::internal::receiver::{Receiver, Settings};
 
 use crate::tidy::assert_none;
 use fragments::{FRAGMENTS, Fragment};

@@ -48,5 +48,6 @@ pub use analysis::{
     Input, InputError, LeaseMisses, LongestRequest, Moment, Novelty, OperationLatency, Options,
     Pattern, Place, Population, Predicate, ReadModeRow, ReasonKind, Report, Request, RequestRate,
     Retain, Section, ServiceDetails, ShareOf, SpanMapping, StepOperations, StoreDetails, Test,
-    Unit, WaitState, analyze,
+    Unit, analyze,
 };
+pub use raftlens_model::WaitState;

@@ -13,9 +13,9 @@ use std::io::Write;
 
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use prost14::Message as _;
+use raftlens_formats::internal::format::read_as;
 use raftlens_test_support::realistic_spans::Maker;
 use raftlens_tracer::format::{Format, stream, write};
-use raftlens_tracer::internal::format::read_as;
 use raftlens_tracer::model::TraceSet;
 
 use turns::{Row, take_turns};

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use raftlens_analysis::internal::show::jaeger_export::jaeger_export;
+use raftlens_analysis::internal::show::jaeger_export;
 use raftlens_record::model::TraceSet;
 use raftlens_record::{Destination, ExportError, InitError};
 

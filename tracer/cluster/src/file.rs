@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use raftlens_formats::internal::export::{WriteFileError, write_otlp_protobuf};
+use raftlens_formats::WriteFileError;
+use raftlens_formats::internal::export::write_otlp_protobuf;
 use raftlens_record::model::TraceSet;
 
 /// Writes a recording as OTLP protobuf, whose conventional extension is `.otlp.pb`. It creates the directory.

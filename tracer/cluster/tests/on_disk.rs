@@ -16,7 +16,7 @@ use std::{env, fs, thread};
 
 use raftlens_analysis::{Analysis, Options, Place, Population, analyze};
 use raftlens_cluster::{ClusterConfig, StoreId, TracedCluster};
-use raftlens_record::model::internal::view::recorded::Dropped;
+use raftlens_model::internal::view::recorded::Dropped;
 use signal_hook::consts::{SIGINT, SIGKILL, SIGTERM};
 use tempfile::TempDir;
 

@@ -6,12 +6,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
-use raftlens_analysis::internal::analysis::inputs::defects;
+use raftlens_analysis::internal::prepare::defects;
 use raftlens_analysis::{Analysis, Cause, Finding, Options, Place, Population};
 use raftlens_cluster::{ClusterConfig, ReadFrom, StoreId, TraceSet, TracedCluster};
 use raftlens_record::recorder::FlightRecorder;
-#[cfg(feature = "otlp")]
-use raftlens_test_support::ports::reserved_address;
 use tempfile::TempDir;
 use tokio::sync::{Mutex, MutexGuard};
 use tracing::Instrument as _;
@@ -20,6 +18,9 @@ use tracing::span::{Attributes, Id};
 use tracing::subscriber::set_default;
 use tracing_subscriber::layer::{Context, SubscriberExt as _};
 use tracing_subscriber::{Layer, Registry};
+
+#[cfg(feature = "otlp")]
+use raftlens_test_support::ports::reserved_address;
 
 /// Four times the pause of a virtual machine at its CPU quota, and well below the election timeout.
 const DELAY: Duration = Duration::from_millis(400);

@@ -66,5 +66,8 @@ mod view;
 mod wait_state;
 
 pub use node_event::NodeEvent;
-pub use spans::*;
+pub use spans::{
+    ArcStr, Attribute, Link, Resource, Span, SpanEvent, SpanId, SpanKind, Status, TraceId,
+    TraceSet, Value, find,
+};
 pub use wait_state::WaitState;

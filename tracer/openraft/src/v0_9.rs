@@ -12,11 +12,12 @@ use openraft::{
     RaftTypeConfig,
 };
 use raftlens_record::TimeSource;
-use raftlens_record::internal::stall::record_stalls;
-use raftlens_record::internal::stopwatch::Stopwatch;
 use tracing::Span;
+use raftlens_record::internal::{record_stalls, Stopwatch};
 
 use crate::node::{Append, Node, apply_wait_span};
+
+
 
 /// The error of a linearizable read.
 pub type ReadError<C> = RaftError<

@@ -11,11 +11,12 @@ use std::ops::Range;
 use std::time::Instant;
 
 use raftlens_record::TraceContext;
-use raftlens_record::internal::current_span;
-use raftlens_record::internal::stopwatch::Stopwatch;
 use tracing::{Span, info_span};
+use raftlens_record::internal::{current_span, Stopwatch};
 
 use crate::attribute;
+
+
 
 /// The writes in flight on this node.
 #[derive(Debug, Default)]

@@ -2,8 +2,7 @@
 
 use std::time::Instant;
 
-use raftlens_record::internal::current_span;
-use raftlens_record::internal::stopwatch::Stopwatch;
+use raftlens_record::internal::{Stopwatch, current_span};
 use tracing::field::Empty;
 use tracing::{Span, info_span};
 

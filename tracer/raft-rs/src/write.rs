@@ -8,8 +8,7 @@ use std::time::Instant;
 
 use raft::eraftpb::{Message, MessageType};
 use raftlens_record::TraceContext;
-use raftlens_record::internal::current_span;
-use raftlens_record::internal::stopwatch::Stopwatch;
+use raftlens_record::internal::{Stopwatch, current_span};
 use tracing::field::Empty;
 use tracing::{Span, info_span};
 

@@ -91,5 +91,5 @@ pub use otel::{
 pub use otel::{InitRecorder, ToExporter, ToProcessor};
 #[cfg(feature = "formats")]
 pub use raftlens_formats::Format;
-pub use raftlens_formats::internal::export::WriteFileError;
+pub use raftlens_formats::WriteFileError;
 pub use raftlens_model as model;

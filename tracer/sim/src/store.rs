@@ -10,7 +10,7 @@ use raft::eraftpb::Message;
 use raft::storage::MemStorage;
 use raft::{Config, RawNode, Ready, Result};
 use raftlens_raft_rs::{ApplyTracer, ReadAttempt, TracedNode, WriteAttempt};
-use raftlens_record::internal::stall::{DEFAULT_THRESHOLD, record_stall};
+use raftlens_record::internal::{DEFAULT_THRESHOLD, record_stall};
 use raftlens_record::recorder::FlightRecorder;
 use tracing::{Span, info_span};
 

@@ -4,12 +4,12 @@ use std::num::NonZeroUsize;
 
 use proptest::prelude::*;
 use proptest::sample::select;
+use raftlens_analysis::internal::analysis::Pipeline;
+use raftlens_formats::internal::format::Notice;
 use raftlens_test_support::workload::workloads;
 use raftlens_tracer::Threads;
 use raftlens_tracer::analysis::Options;
 use raftlens_tracer::format::{Format, Warning};
-use raftlens_tracer::internal::analysis::pipeline::Pipeline;
-use raftlens_tracer::internal::format::Notice;
 use raftlens_tracer::model::{SpanId, TraceSet};
 use rand::SeedableRng as _;
 use rand::rngs::SmallRng;

@@ -3,10 +3,10 @@
 use std::num::NonZeroUsize;
 
 use proptest::prelude::*;
+use raftlens_analysis::internal::analysis::Pipeline;
+use raftlens_analysis::internal::detect::Totals;
 use raftlens_test_support::workload::{MS, TENANT, Workload, text, workloads};
 use raftlens_tracer::analysis::Options;
-use raftlens_tracer::internal::analysis::pipeline::Pipeline;
-use raftlens_tracer::internal::detect::totals::Totals;
 use raftlens_tracer::model::{Resource, Span, SpanId, TraceId, TraceSet, Value};
 use raftlens_tracer::{Threads, format};
 use rand::SeedableRng as _;

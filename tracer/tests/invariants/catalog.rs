@@ -1,9 +1,9 @@
 //! The catalog of causes is complete, with the entries of the contrib crates.
 
+use raftlens_analysis::internal::prepare::defects::DefectKind;
+use raftlens_analysis::internal::report::catalog::{entries, find, general_advice};
+use raftlens_analysis::internal::results::FindingLabel;
 use raftlens_tracer::analysis::Cause;
-use raftlens_tracer::internal::prepare::defects::DefectKind;
-use raftlens_tracer::internal::report::catalog::{entries, find, general_advice};
-use raftlens_tracer::internal::results::label::FindingLabel;
 
 #[test]
 fn every_label_has_one_entry_and_every_entry_a_label() {

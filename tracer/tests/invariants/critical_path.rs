@@ -4,12 +4,12 @@ use std::collections::HashMap;
 
 use proptest::prelude::*;
 use proptest::sample::select;
+use raftlens_analysis::internal::analysis::Pipeline;
+use raftlens_analysis::internal::attribution::{CriticalPath, critical_path};
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_test_support::edge_case_traces::Maker;
 use raftlens_test_support::workload::{MS, Workload, workloads};
 use raftlens_tracer::analysis::Options;
-use raftlens_tracer::internal::analysis::pipeline::Pipeline;
-use raftlens_tracer::internal::attribution::critical_path::{CriticalPath, critical_path};
-use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::model::TraceSet;
 
 use crate::config;

@@ -4,9 +4,10 @@
 use std::io::BufReader;
 
 use proptest::prelude::*;
+use raftlens_formats::internal::format;
+use raftlens_formats::internal::format::Notice;
 use raftlens_logs::readers::{Deduplicator, name_file};
 use raftlens_tracer::format::ReadOptions;
-use raftlens_tracer::internal::format::{self, Notice};
 use raftlens_tracer::model::{Span, TraceSet};
 use rand::SeedableRng as _;
 use rand::rngs::SmallRng;

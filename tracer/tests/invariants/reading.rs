@@ -5,10 +5,10 @@ use std::num::NonZeroUsize;
 
 use proptest::prelude::*;
 use proptest::sample::select;
+use raftlens_formats::internal::format;
 use raftlens_test_support::workload::workloads;
 use raftlens_tracer::Threads;
 use raftlens_tracer::format::{Format, ReadOptions};
-use raftlens_tracer::internal::format;
 use raftlens_tracer::model::TraceSet;
 use rand::SeedableRng as _;
 use rand::rngs::SmallRng;

@@ -2,10 +2,10 @@
 
 use proptest::prelude::*;
 use proptest::sample::select;
+use raftlens_formats::internal::format::losses;
 use raftlens_test_support::edge_case_traces::Maker;
 use raftlens_test_support::workload::workloads;
 use raftlens_tracer::format::Format;
-use raftlens_tracer::internal::format::losses;
 use raftlens_tracer::model::TraceSet;
 
 use crate::config;

@@ -4,8 +4,9 @@
 use std::io::BufReader;
 
 use proptest::prelude::*;
+use raftlens_formats::internal::format;
+use raftlens_formats::internal::format::Notice;
 use raftlens_tracer::format::ReadOptions;
-use raftlens_tracer::internal::format::{self, Notice};
 use rand::SeedableRng as _;
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;

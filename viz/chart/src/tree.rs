@@ -3,8 +3,8 @@
 use std::any::Any;
 
 use raftlens_graph::internal::{ContextTree, RunningTree};
+use raftlens_model::internal::open_spans::OpenSpans;
 use raftlens_record::internal::{SinkSnapshot, SpanSink};
-use raftlens_record::model::internal::open_spans::OpenSpans;
 use raftlens_record::model::redact::Redaction;
 use raftlens_record::model::{Span, TraceSet};
 

@@ -41,4 +41,11 @@
 pub use crate::input::from_source::call_flow::{
     CallFlow, CallFlowError, CallFlowOptions, Collapsed, Notes, SourceModel, Style,
 };
-pub use crate::input::from_source::*;
+pub use crate::input::from_source::{
+    CallSite, CorrectionCounts, Cycle, Dependency, FlowOptions, Part, PartKind, Parts, ScipError,
+    ScipIndex, SourceGraph, callers_graph, flow_graph,
+};
+pub use raftlens_source::{
+    Call, CallKind, External, Features, Function, Mention, Name, NameKind, SkippedSource,
+    SourceError, TargetOs, Unresolved, UnresolvedReason,
+};

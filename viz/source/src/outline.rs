@@ -12,13 +12,13 @@ use super::cfg::{Condition, ConditionId};
 use super::data_flow::{Access, Field, Flag, Flow};
 use super::keywords::{self, Keyword};
 
-/// Index in [`Source::names`](crate::internal::Source::names): a type, a variant or a field.
+/// Index in [`Source::names`](crate::read::Source::names): a type, a variant or a field.
 pub type NameId = usize;
 
 /// The outlines of all functions, and the data types that they refer to.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Outlines {
-    /// In the order of [`Source::functions`](crate::internal::Source::functions).
+    /// In the order of [`Source::functions`](crate::read::Source::functions).
     pub functions: Vec<Outline>,
     /// Structs, enums and variants.
     pub data: HashMap<NameId, DataType>,

@@ -4,13 +4,13 @@ use std::collections::HashSet;
 
 use raftlens_graph::internal::{Distribution, ReportSummary, Scope};
 use raftlens_graph::{FlowGraph, NodeId};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation::operation_of;
+use raftlens_model::internal::operation_names::is_name_of;
+use raftlens_model::internal::routes::is_route_of;
 use raftlens_tracer::analysis::{
     Basis, Component, ComponentPart, Confidence, Finding, Pattern, Place,
 };
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::operation::operation_of;
-use raftlens_tracer::internal::model::operation_names::is_name_of;
-use raftlens_tracer::internal::model::routes::is_route_of;
 use raftlens_tracer::model::Span;
 
 use super::CallFlowOptions;

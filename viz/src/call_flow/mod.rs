@@ -22,15 +22,15 @@ mod streamed;
 mod tests;
 
 pub use program::ProgramFlow;
+use raftlens_analysis::internal::attribution::{Attribution, assemble, is_read, is_write};
 use raftlens_graph::internal::{
     CollapseOptions, ContextTree, Edits, ExpandError, RootOperation, Scope, StepError,
     root_operations,
 };
 use raftlens_graph::{FlowGraph, FromTraceError, Options, SpanSource};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
-use raftlens_tracer::internal::analysis::spans::{Attribution, assemble, is_read, is_write};
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::view::{Key, SpanView as _};
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
 use thiserror::Error;
 
@@ -315,7 +315,7 @@ fn draws_reads(
     let is_request = |read: &&usize| {
         let caller = assembly.parent(**read).map(|parent| &spans[parent]);
         options.spans.root.is_some()
-            || caller.is_none_or(raftlens_tracer::internal::analysis::spans::is_store_span)
+            || caller.is_none_or(raftlens_analysis::internal::attribution::is_store_span)
     };
     let is_about_reads = finding.map_or_else(
         || reads.iter().filter(is_request).count() * 2 > reads.len(),

@@ -5,9 +5,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
 
 use foldhash::HashMap;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_tracer::analysis::Finding;
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::view::SpanView as _;
 use raftlens_tracer::model::TraceId;
 
 use super::distribution::measure;

@@ -5,16 +5,16 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_analysis::internal::attribution::{assemble, is_read};
 use raftlens_graph::FromTraceError;
 use raftlens_graph::internal::{
     ContextId, ContextTree, Limits, RootOperation, RootOperationSum, Scope, StepError, TreeChart,
     root_operations,
 };
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation_names::is_name_of;
+use raftlens_model::read_stages::StageRole;
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::internal::analysis::spans::{assemble, is_read};
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::operation_names::is_name_of;
-use raftlens_tracer::internal::model::read_stages::StageRole;
 use raftlens_tracer::model::conventions::FUNCTION;
 use raftlens_tracer::model::{Span, TraceSet};
 

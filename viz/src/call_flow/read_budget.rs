@@ -3,12 +3,12 @@
 //! The functions are those of TiKV 8.5 in which each histogram is measured. Metrics have means and no
 //! calls, so each node has its time as a note.
 
+use raftlens_analysis::internal::results::figures::percent;
+use raftlens_analysis::internal::results::{ReadBudget, ReadStage, StageTime};
 use raftlens_graph::internal::{Mark, ReportSummary};
 use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
+use raftlens_model::internal::duration::write_duration;
 use raftlens_tracer::analysis::Finding;
-use raftlens_tracer::internal::analysis::figures::{ReadBudget, ReadStage, StageTime};
-use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::show::document::figures::percent;
 
 /// Maximum number of stores that the subtitle names.
 const MEMBERS_MAX: usize = 3;

@@ -1,10 +1,11 @@
 //! The chart of the calls of Raft reads, for options that the map does not have. It is a chart of spans like
 //! any other, which has only the reads and, unless it has room for more, only their stages.
 
+use raftlens_analysis::internal::attribution::Attribution;
+use raftlens_analysis::internal::results::wait_label;
 use raftlens_graph::internal::{ContextId, Scope, StepError, TreeChart};
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_tracer::analysis::WaitState;
-use raftlens_tracer::internal::analysis::spans::{Attribution, wait_label};
-use raftlens_tracer::internal::model::assemble::Assembly;
 
 use super::{CallFlowError, CallFlowOptions, ProgramFlow, Waits};
 

@@ -1,8 +1,8 @@
 //! Decides whether the picture of an input is the map of its Raft reads, and then builds that.
 
+use raftlens_analysis::internal::attribution::Attribution;
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_tracer::analysis::Finding;
-use raftlens_tracer::internal::analysis::spans::Attribution;
-use raftlens_tracer::internal::model::assemble::Assembly;
 
 use super::read_map::ReadMap;
 use super::{CallFlow, CallFlowOptions, Drawn, IsNormal, Waits, draws_reads};

@@ -3,16 +3,16 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
+use raftlens_analysis::internal::attribution::{
+    StepKind, budgeted_steps, is_one_way_task, is_read, is_store_span,
+};
+use raftlens_analysis::internal::results::wait_label;
 use raftlens_graph::internal::SpanContexts;
 use raftlens_graph::internal::{
     ContextId, Distribution, PlotKind, RootOperation, Scope, TreeChart,
 };
-
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_tracer::analysis::{ComponentPart, Finding};
-use raftlens_tracer::internal::analysis::spans::{
-    StepKind, budgeted_steps, is_one_way_task, is_read, is_store_span, wait_label,
-};
-use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::model::TraceId;
 
 use super::own_nodes::own_nodes;

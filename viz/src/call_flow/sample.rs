@@ -1,8 +1,8 @@
 //! Tells whether the reads of a picture are the sample of a flight recorder.
 
 use raftlens_graph::internal::is_tail_sampled;
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::view::recorded::KEPT;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::view::recorded::KEPT;
 
 /// What a picture of a sample says about its figures.
 pub(super) const SAMPLE: &str = "The flight recorder keeps mostly slow and failed requests, so these figures are not typical of the store.";

@@ -3,13 +3,12 @@
 
 use std::ops::ControlFlow;
 
+use raftlens_analysis::internal::analysis::{Breakdown, Replayed};
+use raftlens_analysis::internal::attribution::assemble;
+use raftlens_formats::internal::format::tell_nodes_apart;
 use raftlens_graph::internal::Scope;
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_tracer::analysis::{Analysis, Input};
-use raftlens_tracer::internal::analysis::figures::Breakdown;
-use raftlens_tracer::internal::analysis::inputs::Replayed;
-use raftlens_tracer::internal::analysis::spans::assemble;
-use raftlens_tracer::internal::format::tell_nodes_apart;
-use raftlens_tracer::internal::model::assemble::Assembly;
 use raftlens_tracer::model::TraceSet;
 
 use super::program::finished;

@@ -1,7 +1,7 @@
 //! The call flow that carries a report: what it marks, what it keeps, and how it counts.
 
+use raftlens_model::internal::profile::inferred_link;
 use raftlens_tracer::analysis::{self, Analysis, Finding};
-use raftlens_tracer::internal::model::profile::inferred_link;
 use raftlens_tracer::model::{
     Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };

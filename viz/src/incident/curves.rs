@@ -3,11 +3,11 @@
 use std::fmt::Write as _;
 use std::ops::Range;
 
-use raftlens_graph::internal::Point;
-use raftlens_tracer::internal::show::incident::{MemberCurve, SignalPlot};
+use raftlens_analysis::internal::results::{MemberCurve, SignalPlot};
+use raftlens_graph::internal::{Anchor, Point};
 
 use super::{SMALL, draw_cells};
-use crate::canvas::{Anchor, FAINT, FINDING, Font, INK, MEMBERS, Paint, QUIET, Svg};
+use crate::canvas::{FAINT, FINDING, Font, INK, MEMBERS, Paint, QUIET, Svg};
 use crate::scale::Scale;
 
 /// Returns the highest value of all members, which gives their lanes one scale.

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::ops::Range;
 
-use raftlens_graph::internal::{Line, Point, Rect, units};
-use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::show::incident::{Incident, Lane, Mark, MarkKind};
+use raftlens_analysis::internal::show::{Incident, Lane, Mark, MarkKind};
+use raftlens_graph::internal::{Anchor, Line, Point, Rect, units};
+use raftlens_model::internal::duration::write_duration;
 
 use super::{COLUMN_ENDS, NAME, SMALL, TABLE_WIDTH, curves, draw_cells};
 use crate::canvas::{
-    Anchor, FAILED, FAINT, FINDING, Font, GRID, INK, Paint, QUIET, Svg, WAIT, with_arrows,
+    FAILED, FAINT, FINDING, Font, GRID, INK, Paint, QUIET, Svg, WAIT, with_arrows,
 };
 use crate::scale::{Scale, round_duration};
 use crate::short_names::shorten;

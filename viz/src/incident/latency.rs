@@ -3,15 +3,15 @@
 use std::collections::HashSet;
 use std::fmt::Write as _;
 
-use raftlens_graph::internal::{Point, number, units};
-use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::show::incident::{Incident, Requests, SignalPlot};
-use raftlens_tracer::internal::show::request_view::Emphasis;
+use raftlens_analysis::internal::results::SignalPlot;
+use raftlens_analysis::internal::show::{Emphasis, Incident, Requests};
+use raftlens_graph::internal::{Anchor, Point, number, units};
+use raftlens_model::internal::duration::write_duration;
 use raftlens_tracer::model::TraceId;
 
 use super::curves::{self, Stroke};
 use super::{LATENCY_LABEL_WIDTH, SMALL, draw_cells, draw_plot_name};
-use crate::canvas::{Anchor, FAILED, FAINT, FINDING, Font, GRID, INK, OTHER, Paint, Svg};
+use crate::canvas::{FAILED, FAINT, FINDING, Font, GRID, INK, OTHER, Paint, Svg};
 use crate::scale::{Scale, round_duration};
 use crate::short_names::shorten;
 

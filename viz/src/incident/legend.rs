@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_analysis::internal::show::{Emphasis, Incident, MarkKind};
 use raftlens_graph::internal::{Point, Rect};
-use raftlens_tracer::internal::show::incident::{Incident, MarkKind};
-use raftlens_tracer::internal::show::request_view::Emphasis;
 
 use super::lanes::{Style, draw_marks, unobserved};
 use super::{latency, overview};

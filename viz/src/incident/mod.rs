@@ -9,16 +9,14 @@ mod latency;
 mod legend;
 mod overview;
 
-use raftlens_graph::internal::{Point, Rect};
+use raftlens_analysis::internal::results::DateStyle;
+use raftlens_analysis::internal::results::figures::{time_of_day, time_of_day_ms};
+use raftlens_analysis::internal::show::Incident;
+use raftlens_graph::internal::{Anchor, Point, Rect};
 use raftlens_tracer::analysis::{Analysis, Retain};
-use raftlens_tracer::internal::analysis::figures::DateStyle;
-use raftlens_tracer::internal::show::document::figures::{time_of_day, time_of_day_ms};
-use raftlens_tracer::internal::show::incident::Incident;
 use raftlens_tracer::model::TraceId;
 
-use crate::canvas::{
-    Anchor, EPISODE, FAILED, Font, GRID, INK, MARGIN, MEMBERS, PAINTS, SMALL, Svg, WIDTH,
-};
+use crate::canvas::{EPISODE, FAILED, Font, GRID, INK, MARGIN, MEMBERS, PAINTS, SMALL, Svg, WIDTH};
 use crate::captions::TextBlock;
 use crate::scale::{Scale, round_step};
 use lanes::Lanes;

@@ -2,13 +2,14 @@
 
 use std::ops::Range;
 
-use raftlens_graph::internal::{Point, Rect};
-use raftlens_tracer::internal::show::incident::{Incident, Overview, OverviewPlot, SignalPlot};
+use raftlens_analysis::internal::results::SignalPlot;
+use raftlens_analysis::internal::show::{Incident, Overview, OverviewPlot};
+use raftlens_graph::internal::{Anchor, Point, Rect};
 
 use super::curves::{self, Stroke};
 use super::latency::{self, Axis};
 use super::{LATENCY_LABEL_WIDTH, SMALL, draw_clock, draw_plot_name};
-use crate::canvas::{Anchor, EPISODE, FINDING, Font, QUIET, Svg, WAIT};
+use crate::canvas::{EPISODE, FINDING, Font, QUIET, Svg, WAIT};
 use crate::scale::Scale;
 
 /// The height of its plot, and of the times and the gap below that, in pixels.

@@ -2,7 +2,7 @@
 
 use raftlens_graph::internal::{Geometry, Rect, draw_with_geometry};
 use raftlens_graph::{DrawOptions, NodeId};
-use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_tracer::model::Span;
 
 use super::content::Content;

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_analysis::internal::analysis::TraceSummary;
 use raftlens_tracer::analysis::Analysis;
-use raftlens_tracer::internal::analysis::inputs::TraceSummary;
 
 use super::Page;
 use super::content::Content;

@@ -1,9 +1,10 @@
 //! The page's top-level findings: those of the report, with the requests that each finding affects.
 
 use foldhash::HashSet;
+use raftlens_analysis::internal::analysis::Breakdown;
+use raftlens_analysis::internal::results::figures::RequestLimit;
+use raftlens_analysis::internal::show::summary;
 use raftlens_tracer::analysis::{Analysis, Finding, Pattern};
-use raftlens_tracer::internal::analysis::figures::{Breakdown, RequestLimit};
-use raftlens_tracer::internal::show::incident::summary;
 
 use super::document::{BaselineLatency, Culprit, PageFinding, Threshold};
 use super::overview::Rows;

@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 
 use foldhash::{HashMap, HashMapExt as _};
-use raftlens_tracer::internal::model::view::{Key, SpanView as _};
+use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_tracer::model::{Resource, Span, SpanId, SpanKind};
 
 use super::content::Content;

@@ -6,8 +6,9 @@
 
 use std::ops::Range;
 
+use raftlens_analysis::internal::results::SignalPlot;
+use raftlens_analysis::internal::show::{ChangeRow, IncidentList, Listed};
 use raftlens_tracer::analysis::{Analysis, Place, Unit};
-use raftlens_tracer::internal::show::incident::{ChangeRow, IncidentList, Listed, SignalPlot};
 use serde::Serialize;
 
 /// The HTML of the page without data. When served, it fetches the data.

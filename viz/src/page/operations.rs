@@ -1,7 +1,7 @@
 //! Numbers the operations: span names within a service, and the wait states of Raft requests.
 
 use foldhash::{HashMap, HashMapExt as _};
-use raftlens_tracer::internal::model::view::SpanView as _;
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_tracer::model::{ArcStr, Span, TraceSet};
 
 use super::stacks::Frames;

@@ -1,12 +1,12 @@
 //! The text of the cause in the row of a slow or failed request.
 
+use raftlens_analysis::internal::analysis::{Lead, first_failure};
+use raftlens_analysis::internal::attribution::{RequestSteps, Step, assemble};
+use raftlens_analysis::internal::results::TimeReason;
+use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::operation_names::shape;
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_tracer::analysis::{Class, Place, Request};
-use raftlens_tracer::internal::analysis::spans::{
-    Lead, RequestSteps, Step, TimeReason, assemble, first_failure,
-};
-use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::model::operation_names::shape;
-use raftlens_tracer::internal::model::view::SpanView as _;
 use raftlens_tracer::model::{Span, SpanId, Status};
 
 use super::requests::Batch;

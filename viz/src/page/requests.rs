@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _, HashSet};
+use raftlens_analysis::internal::attribution::{RequestSteps, assemble};
+use raftlens_analysis::internal::show::NodeWork;
+use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_tracer::analysis::{Analysis, Basis, Class};
 use raftlens_tracer::conventions::OWNER;
-use raftlens_tracer::internal::analysis::spans::{RequestSteps, assemble};
-use raftlens_tracer::internal::model::view::{Key, SpanView as _};
-use raftlens_tracer::internal::show::request_view::NodeWork;
 use raftlens_tracer::model::{ArcStr, Attribute, Span, TraceId, TraceSet, Value};
 
 use super::operations::Operations;

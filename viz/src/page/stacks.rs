@@ -1,8 +1,8 @@
 //! Critical paths as call stacks, for the flame graph. A Raft read has its wait states instead.
 
 use foldhash::{HashMap, HashMapExt as _};
-use raftlens_tracer::internal::analysis::spans::{Attribution, RequestSteps};
-use raftlens_tracer::internal::model::assemble::Assembly;
+use raftlens_analysis::internal::attribution::{Attribution, RequestSteps};
+use raftlens_model::internal::assemble::Assembly;
 
 use super::document::DocumentFrame;
 

@@ -1,7 +1,7 @@
 //! Tests of the page data and the exported file, on small traces.
 
+use raftlens_analysis::internal::analysis::Pipeline;
 use raftlens_tracer::analysis::{Analysis, Options};
-use raftlens_tracer::internal::analysis::pipeline::Pipeline;
 use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, Status, TraceId, TraceSet, Value};
 use serde_json::Value as Json;
 

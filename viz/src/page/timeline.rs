@@ -5,12 +5,11 @@
 //! for waits. It is therefore shown in the Jaeger export, with one bar per wait, and the recorded
 //! spans are available alongside.
 
+use raftlens_analysis::internal::attribution::{RequestSteps, assemble};
+use raftlens_analysis::internal::show::{JaegerExport, RequestView};
+use raftlens_model::internal::assemble::{Assembly, HandOver};
 use raftlens_tracer::analysis::{Analysis, WaitState};
 use raftlens_tracer::conventions::LINK_KIND;
-use raftlens_tracer::internal::analysis::spans::{RequestSteps, assemble};
-use raftlens_tracer::internal::model::assemble::{Assembly, HandOver};
-use raftlens_tracer::internal::show::jaeger_export::JaegerExport;
-use raftlens_tracer::internal::show::request_view::RequestView;
 use raftlens_tracer::model::{Link, Value};
 
 use super::content::Content;

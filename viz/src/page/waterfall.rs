@@ -2,11 +2,11 @@
 //! incoming links.
 
 use foldhash::{HashMap, HashSet, HashSetExt as _};
+use raftlens_analysis::internal::attribution::request_path;
+use raftlens_analysis::internal::results::wait_label;
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::view::SpanView as _;
 use raftlens_tracer::analysis::WaitState;
-use raftlens_tracer::internal::analysis::spans::request_path;
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::view::SpanView as _;
-use raftlens_tracer::internal::show::jaeger_export::wait_label;
 use raftlens_tracer::model::{Span, SpanEvent, Status, TraceSet};
 
 use super::document::{OtherSpan, TimelineEvent, TimelineLink, TimelineSpan, Waterfall};

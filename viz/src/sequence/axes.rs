@@ -5,7 +5,7 @@
 //! proportion to its time, or further if an arrow or a label needs the room. That is the longest
 //! path through a graph of minimum distances, and bisection finds the scale that fills the height.
 
-use raftlens_tracer::internal::show::request_view::{
+use raftlens_analysis::internal::show::{
     Activation, ActivationKind, Emphasis, Message, MessageKind, RequestView,
 };
 

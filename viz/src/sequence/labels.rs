@@ -4,10 +4,10 @@
 //! Shieber, 1995): the labels of the cause choose first, each from a list of positions in order of
 //! preference.
 
-use raftlens_graph::internal::{Line, Point, Rect};
-use raftlens_tracer::internal::show::request_view::{Emphasis, Label};
+use raftlens_analysis::internal::show::{Emphasis, Label};
+use raftlens_graph::internal::{Anchor, Line, Point, Rect};
 
-use crate::canvas::{Anchor, BOLD_FACTOR, SMALL, wrap_within};
+use crate::canvas::{BOLD_FACTOR, SMALL, wrap_within};
 
 /// Font sizes in pixels: of the cause, of other labels, and of details.
 const FINDING_SIZE: f64 = 13.5;

@@ -5,9 +5,9 @@
 
 use std::ops::Range;
 
+use raftlens_analysis::internal::show::{Emphasis, Label, MessageKind, RequestView};
 use raftlens_graph::internal::printable;
-use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::show::request_view::{Emphasis, Label, MessageKind, RequestView};
+use raftlens_model::internal::duration::write_duration;
 
 const INFERRED: &str = "(inferred)";
 /// Maximum length of a line of text, in characters.

@@ -2,14 +2,14 @@
 
 use std::cmp::Reverse;
 
-use raftlens_graph::internal::{Line, Point, Rect};
-use raftlens_tracer::internal::show::request_view::{
+use raftlens_analysis::internal::show::{
     Activation, ActivationKind, Emphasis, MessageKind, RequestView,
 };
+use raftlens_graph::internal::{Anchor, Line, Point, Rect};
 
 use super::axes::{AXIS_X, MIN_LABEL_WIDTH, TimeAxis, columns, prefers_left};
 use super::labels::{DETAIL_SIZE, Obstacles, Placed, Text, extent};
-use crate::canvas::{Anchor, WIDTH};
+use crate::canvas::WIDTH;
 
 const BAR_WIDTH: f64 = 13.0;
 /// The least length of a lifeline, which leaves room for the label of a single instant.
@@ -137,7 +137,7 @@ impl Scene {
     fn frame(
         &self,
         sequence: &RequestView,
-        repeated: &raftlens_tracer::internal::show::request_view::Loop,
+        repeated: &raftlens_analysis::internal::show::Loop,
     ) -> Option<[Rect; 2]> {
         let message = sequence.messages.get(repeated.first)?;
         let (first, last) = (self.arrows.get(repeated.first)?.0, self.arrows.get(repeated.last)?.0);
@@ -314,8 +314,6 @@ fn marks(sequence: &RequestView, axis: &TimeAxis<'_>) -> Vec<(u64, f64)> {
 }
 
 /// Returns the text in the frame of a loop.
-pub(super) fn loop_caption(
-    repeated: &raftlens_tracer::internal::show::request_view::Loop,
-) -> String {
+pub(super) fn loop_caption(repeated: &raftlens_analysis::internal::show::Loop) -> String {
     format!("loop: {}", repeated.text)
 }

@@ -3,12 +3,12 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
-use raftlens_graph::internal::{Point, Rect};
-use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::show::request_view::{Emphasis, Label, MessageKind, RequestView};
+use raftlens_analysis::internal::show::{Emphasis, Label, MessageKind, RequestView};
+use raftlens_graph::internal::{Anchor, Point, Rect};
+use raftlens_model::internal::duration::write_duration;
 
 use super::svg::paint_of;
-use crate::canvas::{Anchor, FAINT, FINDING, Font, GRID, GROUND, INK, Paint, QUIET, Svg, WAIT};
+use crate::canvas::{FAINT, FINDING, Font, GRID, GROUND, INK, Paint, QUIET, Svg, WAIT};
 use crate::scale::{Scale, round_duration, round_step};
 use crate::short_names::shorten;
 

@@ -1,17 +1,17 @@
 //! Writes a sequence diagram as SVG, in a light and a dark theme and without scripts.
 
-use raftlens_graph::internal::{Line, Point, Rect};
-use raftlens_tracer::internal::model::duration::write_duration;
-use raftlens_tracer::internal::show::request_view::{
+use raftlens_analysis::internal::show::{
     Activation, ActivationKind, Emphasis, Label, Message, MessageKind, RequestView,
 };
+use raftlens_graph::internal::{Anchor, Line, Point, Rect};
+use raftlens_model::internal::duration::write_duration;
 
 use super::axes::{AXIS_X, columns};
 use super::labels::{DETAIL_SIZE, LINE_HEIGHT, Placed};
 use super::scene::{Scene, loop_caption};
 use crate::canvas::{
-    Anchor, FAILED, FAINT, FINDING, Font, GRID, GROUND, INK, MARGIN, Paint, QUIET, SMALL, Svg,
-    WAIT, WIDTH, coordinates,
+    FAILED, FAINT, FINDING, Font, GRID, GROUND, INK, MARGIN, Paint, QUIET, SMALL, Svg, WAIT, WIDTH,
+    coordinates,
 };
 use crate::captions::{Legend, TextBlock, draw_swatch};
 use crate::short_names::shorten;

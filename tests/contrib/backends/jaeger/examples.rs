@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use raftlens_tracer::internal::live::JaegerQuery;
+use raftlens_net::internal::live::JaegerQuery;
 use raftlens_tracer::model::Span;
 
 use super::server::Jaeger;

@@ -9,12 +9,11 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use raftlens_analysis::internal::show::{jaeger_export, viewer};
+use raftlens_formats::internal::format;
+use raftlens_net::internal::live::{Api, Fetched, JaegerQuery, LiveError};
+use raftlens_net::internal::receiver::{Receiver, Settings};
 use raftlens_tracer::format::Format;
-use raftlens_tracer::internal::format;
-use raftlens_tracer::internal::live::{Api, Fetched, JaegerQuery, LiveError};
-use raftlens_tracer::internal::receiver::{Receiver, Settings};
-use raftlens_tracer::internal::show::jaeger_export::jaeger_export;
-use raftlens_tracer::internal::show::viewer;
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
 
 use crate::program;

@@ -7,10 +7,10 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use raftlens_net::internal::live::{JaegerQuery, LiveError};
 use raftlens_test_support::http::Server;
 use raftlens_test_support::ports::reserved_address;
 use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::internal::live::{JaegerQuery, LiveError};
 use raftlens_tracer::model::TraceSet;
 
 /// A running Jaeger.

@@ -14,8 +14,8 @@ use std::thread;
 use std::time::Duration;
 
 use expect_test::expect;
+use raftlens_formats::internal::format;
 use raftlens_tracer::format::Format;
-use raftlens_tracer::internal::format;
 
 use crate::program;
 use crate::spans::{assert_same, read};

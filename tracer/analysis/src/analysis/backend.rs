@@ -5,9 +5,7 @@ use raftlens_model::TraceSet;
 
 use crate::analysis::options::{Options, UNBOUNDED_WINDOW};
 use crate::analysis::pipeline::Pipeline;
-
-pub use crate::detect::totals::Totals;
-pub use crate::requests::reasons::Reasons;
+use crate::detect::totals::Totals;
 
 /// Runs all stages but the last on spans that are in memory; see `Analysis::from_totals`.
 pub fn detect(batches: Vec<TraceSet>, options: &Options) -> Totals {

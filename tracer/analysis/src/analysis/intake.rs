@@ -3,7 +3,8 @@
 use std::collections::VecDeque;
 use std::mem;
 
-use raftlens_formats::internal::threads::{Background, Threads};
+use raftlens_formats::Threads;
+use raftlens_formats::internal::threads::Background;
 use raftlens_model::TraceSet;
 use raftlens_model::internal::profile::is_profile;
 use raftlens_model::internal::stored_verdicts::Verdicts;

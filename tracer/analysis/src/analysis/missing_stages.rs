@@ -3,8 +3,8 @@
 //! A crash or a full recorder may take some from any store. So one counts as missing only if no read has it.
 
 use foldhash::HashMap;
-use raftlens_model::internal::read_stages::StageRole;
 use raftlens_model::internal::view::{Key, SpanView as _};
+use raftlens_model::read_stages::StageRole;
 use raftlens_model::{Span, TraceId, TraceSet};
 
 use crate::results::gap::Gap;

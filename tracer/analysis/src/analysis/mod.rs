@@ -6,24 +6,20 @@
 
 pub mod backend;
 pub mod breakdown;
-pub mod catalog;
 pub(crate) mod choice;
 mod excerpt;
-pub mod figures;
-mod index;
-pub mod inputs;
+pub(crate) mod index;
 mod intake;
-mod missing_stages;
+pub(crate) mod missing_stages;
 pub(crate) mod one_trace;
 pub mod options;
 pub mod pipeline;
-mod replay;
+pub(crate) mod replay;
 pub mod rounds;
-mod single_pass;
+pub(crate) mod single_pass;
 mod slow_rule;
-pub mod spans;
 mod summarize;
-mod two_runs;
+pub(crate) mod two_runs;
 mod warnings;
 
 use std::mem;

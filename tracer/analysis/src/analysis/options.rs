@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use raftlens_formats::InputFormat;
-use raftlens_formats::internal::threads::Threads;
+use raftlens_formats::{InputFormat, Threads};
 use raftlens_model::redact::Redaction;
 
 use crate::analysis::Analysis;

@@ -34,7 +34,8 @@
 use std::mem;
 use std::ops::Range;
 
-use raftlens_formats::internal::threads::{Background, Threads};
+use raftlens_formats::Threads;
+use raftlens_formats::internal::threads::Background;
 use raftlens_model::TraceSet;
 
 use crate::analysis::index::Index;

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::mem;
 use std::sync::OnceLock;
 
-use raftlens_formats::internal::threads::Threads;
+use raftlens_formats::Threads;
 use raftlens_model::conventions::is_of_log;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::stored_verdicts::Verdicts;

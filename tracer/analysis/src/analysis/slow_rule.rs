@@ -1,8 +1,10 @@
 //! Says by which rule the requests of a report were counted as slow, so that a reader gets the same count.
 
+use raftlens_model::internal::duration::write_duration as duration;
+
 use crate::analysis::{Analysis, Budget, Population, Section};
 use crate::detect::totals::Totals;
-use crate::results::figures::{count, duration};
+use crate::results::figures::count;
 use crate::results::report::Scope;
 use crate::tuning::TUNING;
 

@@ -2,6 +2,7 @@
 
 use raftlens_formats::Warning;
 use raftlens_model::conventions::is_of_log;
+use raftlens_model::internal::duration::write_duration as duration;
 
 use crate::analysis::Analysis;
 use crate::analysis::missing_stages::missing_stages;
@@ -9,7 +10,7 @@ use crate::detect::totals::Totals;
 use crate::extensions;
 use crate::prepare::inputs::InputNote;
 use crate::results::budget::Population;
-use crate::results::figures::{count, duration};
+use crate::results::figures::count;
 use crate::results::finding::Basis;
 use crate::results::tables::GroupBy;
 

@@ -11,9 +11,11 @@
 
 use std::collections::BTreeSet;
 
+use raftlens_model::internal::duration::write_duration as duration;
+
 use crate::results::causality::{CauseTest, Outcome, Outcomes};
 use crate::results::confidence::Confidence;
-use crate::results::figures::{duration, percent};
+use crate::results::figures::percent;
 
 /// A cause accounts for at least this share of the excess time. An incident rarely has more than three.
 const SHARE_MIN: f64 = 1.0 / 3.0;

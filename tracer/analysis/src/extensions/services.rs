@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::ops::{Deref, DerefMut, Range};
 
-use raftlens_formats::internal::threads::Threads;
+use raftlens_formats::Threads;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{TraceId, TraceSet};
 

@@ -1,10 +1,11 @@
 //! The names of the service and the operation of a span, as reports give them.
 
 use raftlens_model::internal::assemble::Assembly;
-pub use raftlens_model::internal::operation::operation_of;
 use raftlens_model::internal::view::{SpanSet, SpanView as _};
 
 use crate::results::finding::Component;
+
+pub use raftlens_model::internal::operation::operation_of;
 
 /// Returns the service name of a resource; empty if it has none.
 pub fn service_of<S: SpanSet>(spans: &S, resource: u32) -> &str {

@@ -3,8 +3,8 @@
 //! `docs/spans.md` documents it. Besides the neutral `raft.*` names, those of the
 //! [stages](raftlens_model::internal::read_stages) of TiKV's read path, which `raftlens-core` records, are valid.
 
-use raftlens_model::internal::read_stages::StageRole;
 use raftlens_model::internal::view::{Key, SpanView};
+use raftlens_model::read_stages::StageRole;
 
 /// The role of a span in a Raft store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

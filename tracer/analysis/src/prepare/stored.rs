@@ -11,8 +11,9 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_formats::internal::format::enclosed::{self, parts};
-use raftlens_model::internal::stored_verdicts::{self, StoredVerdict, Verdicts};
+use raftlens_formats::internal::format::enclosed;
+use raftlens_model::internal::stored_verdicts::{StoredVerdict, Verdicts};
+use raftlens_model::internal::{parts, stored_verdicts};
 use raftlens_model::{Resource, Span, TraceId, TraceSet, find};
 use serde::{Deserialize, Serialize};
 

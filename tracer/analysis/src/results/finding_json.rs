@@ -90,7 +90,8 @@ impl Finding {
 pub(super) mod hexadecimal_id {
     use serde::de::Error as _;
 
-    use super::{Deserialize as _, Deserializer, Serializer, TraceId};
+    use super::{Deserialize as _, Deserializer, Serializer};
+    use raftlens_model::TraceId;
 
     pub(in super::super) fn serialize<S: Serializer>(
         id: &TraceId,
@@ -111,7 +112,8 @@ pub(super) mod hexadecimal_id {
 pub(super) mod hexadecimal {
     use serde::de::Error as _;
 
-    use super::{Deserialize as _, Deserializer, Serializer, TraceId};
+    use super::{Deserialize as _, Deserializer, Serializer};
+    use raftlens_model::TraceId;
 
     pub(in super::super) fn serialize<S: Serializer>(
         ids: &[TraceId],

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use raftlens_model::ArcStr;
-use raftlens_model::internal::StoreStep;
+use raftlens_model::internal::store_step::StoreStep;
 use serde::Serialize;
 
 /// Maximum number of pairs of a step and a store; further stores are pooled.

@@ -3,13 +3,13 @@
 use std::collections::{BTreeSet, HashSet};
 
 use foldhash::fast::RandomState;
-use raftlens_formats::internal::format::enclosed::parts;
+use raftlens_model::internal::parts;
 use raftlens_model::{Attribute, TraceId, TraceSet, Value, find};
 
-use crate::analysis::inputs::TraceIds;
 use crate::analysis::{Analysis, Class, Finding, Request};
 use crate::attribution::raft::attribution::{is_read, is_write};
 use crate::prepare::stored::{self, StoredReport};
+use crate::prepare::wanted::TraceIds;
 use crate::results::budget::Population;
 
 /// Writes an analysis into the traces of one export, which may come in several chunks.

@@ -1,6 +1,8 @@
 //! The table of where the time of TiDB's statements went, for `slow` and `explain` alike.
 
-use crate::results::figures::{apportion, duration, whole_percent};
+use raftlens_model::internal::duration::write_duration as duration;
+
+use crate::results::figures::{apportion, whole_percent};
 use crate::results::statement::{RowTime, StatementTimes};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};

@@ -3,9 +3,7 @@
 // A panic in a helper fails its test.
 #![allow(clippy::reversed_empty_ranges, reason = "spans that end before they begin are a case")]
 
-use raftlens_analysis::internal::attribution::critical_path::{
-    StepKind, critical_path, request_path, whole_path,
-};
+use raftlens_analysis::internal::attribution::{StepKind, critical_path, request_path, whole_path};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{Link, Span, SpanId, SpanKind, TraceId, TraceSet};
 
@@ -52,7 +50,7 @@ fn path(spans: Vec<Span>) -> Vec<String> {
         now = step.to_ns;
     }
     assert_eq!(now, root.end_ns.max(root.start_ns), "{found:?}");
-    let show = |step: &raftlens_analysis::internal::attribution::critical_path::Step| {
+    let show = |step: &raftlens_analysis::internal::attribution::Step| {
         let arrow = if step.doing == StepKind::Running { "" } else { "-> " };
         format!("{arrow}{} {}..{}", traces.spans[step.span].name, step.from_ns, step.to_ns)
     };
@@ -221,13 +219,9 @@ fn async_work_is_on_the_whole_path() {
     ];
     let traces = TraceSet { resources: Vec::new(), spans };
     let assembly = Assembly::new(&traces);
-    let steps =
-        |path: raftlens_analysis::internal::attribution::critical_path::CriticalPath| -> Vec<_> {
-            path.steps
-                .iter()
-                .map(|step| (step.span, step.from_ns, step.to_ns, step.doing))
-                .collect()
-        };
+    let steps = |path: raftlens_analysis::internal::attribution::CriticalPath| -> Vec<_> {
+        path.steps.iter().map(|step| (step.span, step.from_ns, step.to_ns, step.doing)).collect()
+    };
     assert_eq!(steps(critical_path(&assembly, 0)), [(0, 0, 2, StepKind::Running)]);
     let handed_over = StepKind::HandedOver { from: 0 };
     assert_eq!(

@@ -4,9 +4,8 @@
 #![allow(clippy::reversed_empty_ranges, reason = "spans that end before they begin are a case")]
 
 use expect_test::expect;
-use raftlens_analysis::internal::attribution::raft::attribution::{Attribution, attribute, reads};
-use raftlens_analysis::internal::detect::raft::verdict::{ReadBaseline, explain_traced};
-use raftlens_analysis::internal::detect::store::contrast::contrast;
+use raftlens_analysis::internal::attribution::{Attribution, attribute, reads};
+use raftlens_analysis::internal::detect::{ReadBaseline, contrast, explain_traced};
 use raftlens_analysis::{Cause, Explanation};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{Attribute, Link, Span, SpanId, TraceId, TraceSet, Value, WaitState};

@@ -4,13 +4,11 @@
 use std::collections::BTreeMap;
 
 use raftlens_analysis::Options;
-use raftlens_analysis::internal::analysis::pipeline::Pipeline;
-use raftlens_analysis::internal::attribution::raft::attribution::{attribute, reads};
-use raftlens_analysis::internal::attribution::raft::engine::EngineUse;
-use raftlens_analysis::internal::detect::store::contrast::contrast;
-use raftlens_analysis::internal::detect::totals::Totals;
+use raftlens_analysis::internal::analysis::Pipeline;
+use raftlens_analysis::internal::attribution::{EngineUse, attribute, reads};
+use raftlens_analysis::internal::detect::{Totals, contrast};
 use raftlens_analysis::internal::prepare::clocks;
-use raftlens_analysis::internal::results::tables::GroupBy;
+use raftlens_analysis::internal::results::figures::GroupBy;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value, WaitState};
 use raftlens_test_support::synthetic_reads::Reads;

@@ -2,9 +2,8 @@
 
 use std::collections::{HashMap, HashSet};
 
-use raftlens_analysis::internal::attribution::raft::attribution::{Attribution, attribute, reads};
-use raftlens_analysis::internal::show::jaeger_export::{JaegerExport, jaeger_export};
-use raftlens_analysis::internal::show::viewer;
+use raftlens_analysis::internal::attribution::{Attribution, attribute, reads};
+use raftlens_analysis::internal::show::{JaegerExport, jaeger_export, viewer};
 use raftlens_analysis::{Analysis, Options};
 use raftlens_formats::Format;
 use raftlens_formats::internal::format;

@@ -1,8 +1,8 @@
 //! Critical path totals over requests: time by operation, slack, and what-if estimates.
 
 use raftlens_analysis::Options;
-use raftlens_analysis::internal::analysis::pipeline::Pipeline;
-use raftlens_analysis::internal::detect::totals::Totals;
+use raftlens_analysis::internal::analysis::Pipeline;
+use raftlens_analysis::internal::detect::Totals;
 use raftlens_model::{Attribute, Resource, Span, TraceId, TraceSet, Value};
 
 /// A span `name` with id, parent (0 for none), start and end, of a trace.
@@ -21,7 +21,7 @@ fn explained(spans: Vec<Span>, what_if: &[&str]) -> Totals {
 
 /// Formats each operation as `name: critical-path nanoseconds in N spans, slacks`.
 fn operations(found: &Totals) -> Vec<String> {
-    let one = |operation: &&raftlens_analysis::internal::results::tables::Operation| {
+    let one = |operation: &&raftlens_analysis::internal::results::figures::Operation| {
         let slack =
             operation.slack.quantile_ns(1.0).map(|ns| format!(", {ns}")).unwrap_or_default();
         format!("{}: {} in {}{slack}", operation.name, operation.on_path.sum_ns(), operation.spans)

@@ -3,10 +3,9 @@
 use std::num::NonZeroUsize;
 
 use raftlens_analysis::Options;
-use raftlens_analysis::internal::analysis::pipeline::Pipeline;
-use raftlens_formats::Format;
+use raftlens_analysis::internal::analysis::Pipeline;
 use raftlens_formats::internal::format;
-use raftlens_formats::internal::threads::Threads;
+use raftlens_formats::{Format, Threads};
 use raftlens_test_support::realistic_spans;
 
 #[test]

@@ -1,6 +1,7 @@
 //! Traces that a viewer cannot display, and how the writers make them displayable.
 
-use raftlens_analysis::internal::show::viewer::{Fault, Parents, check, hide_ambiguous_links};
+use raftlens_analysis::internal::show::viewer::{Fault, check, hide_ambiguous_links};
+use raftlens_formats::internal::parents::Parents;
 use raftlens_formats::{Format, read, write};
 use raftlens_model::{Link, Span, SpanId, TraceId, TraceSet};
 

@@ -3,15 +3,13 @@
 
 use std::ops::Range;
 
-use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
-use raftlens_analysis::internal::attribution::path_breakdown::queues::late_start_ns;
-use raftlens_analysis::internal::detect::paths::workload::OperationName;
+use raftlens_analysis::internal::attribution::{PathBreakdown, late_start_ns};
+use raftlens_analysis::internal::detect::OperationName;
 use raftlens_analysis::internal::extensions::Search;
-use raftlens_analysis::internal::prepare::attributes::{AttributeIds, Attributes};
-use raftlens_analysis::internal::prepare::wanted::{TraceIds, Wanted};
-use raftlens_analysis::internal::requests::reasons::Reasons;
+use raftlens_analysis::internal::prepare::{AttributeIds, Attributes, TraceIds, Wanted};
+use raftlens_analysis::internal::requests::Reasons;
 use raftlens_analysis::internal::tuning::TUNING;
-use raftlens_formats::internal::threads::Threads;
+use raftlens_formats::Threads;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_analysis::internal::results::budget::{Budget, BudgetRow, StepOperations};
+use raftlens_analysis::{Budget, BudgetRow, StepOperations};
 
 use super::extract::dataset::Dataset;
 use super::extract::series::ComponentKey;

@@ -2,11 +2,9 @@
 
 use std::ops::Range;
 
-use raftlens_analysis::internal::requests::reasons::Reasons;
-use raftlens_analysis::internal::results::figures::{date, time_of_day};
-use raftlens_analysis::internal::results::finding::{Finding, Predicate, ReasonKind};
-use raftlens_analysis::internal::results::tables::RequestLimit;
-use raftlens_analysis::internal::stats::significance::Counts;
+use raftlens_analysis::internal::requests::Reasons;
+use raftlens_analysis::internal::results::figures::{RequestLimit, date, time_of_day};
+use raftlens_analysis::{Counts, Finding, Predicate, ReasonKind};
 use raftlens_model::TraceId;
 
 /// Minimum ratio of a predicate's frequency in slow requests to that in the others. It rejects
@@ -178,7 +176,7 @@ fn is_unexplained(matches: &MatchCounts) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raftlens_analysis::internal::results::finding::Test;
+    use raftlens_analysis::Test;
 
     fn matches(slow_with: u64, others_with: u64, slow_alone: u64) -> MatchCounts {
         let counts = Counts { slow_with, slow: 1_000, others_with, others: 99_000 };

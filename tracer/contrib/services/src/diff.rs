@@ -9,12 +9,10 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
-use raftlens_analysis::internal::prepare::names::service_of;
-use raftlens_analysis::internal::results::finding::ReasonKind;
-use raftlens_analysis::internal::results::one_request::{
-    ComparedPart, Comparison, PartChange, TimeReason,
-};
+use raftlens_analysis::ReasonKind;
+use raftlens_analysis::internal::attribution::PathBreakdown;
+use raftlens_analysis::internal::prepare::service_of;
+use raftlens_analysis::internal::results::{ComparedPart, Comparison, PartChange, TimeReason};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::operation_names::shape;

@@ -4,19 +4,17 @@ use std::any::Any;
 use std::mem;
 use std::ops::Range;
 
-use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
-use raftlens_analysis::internal::detect::paths::path_totals::PathTotals;
-use raftlens_analysis::internal::detect::paths::workload::OperationName;
+use raftlens_analysis::internal::attribution::PathBreakdown;
+use raftlens_analysis::internal::detect::{OperationName, PathTotals};
 use raftlens_analysis::internal::extensions::{
     Explained, Registration, RequestAt, Search, ServiceDetector, ServiceExtension,
 };
-use raftlens_analysis::internal::prepare::attributes::{AttributeIds, Attributes};
-use raftlens_analysis::internal::prepare::wanted::{TraceIds, Wanted};
-use raftlens_analysis::internal::prepare::window::linked_traces::LinkedTracePart;
-use raftlens_analysis::internal::requests::reasons::Reasons;
-use raftlens_analysis::internal::results::label::FindingLabel;
-use raftlens_analysis::internal::results::one_request::Comparison;
-use raftlens_formats::internal::threads::Threads;
+use raftlens_analysis::internal::prepare::{
+    AttributeIds, Attributes, LinkedTracePart, TraceIds, Wanted,
+};
+use raftlens_analysis::internal::requests::Reasons;
+use raftlens_analysis::internal::results::{Comparison, FindingLabel};
+use raftlens_formats::Threads;
 use raftlens_model::TraceSet;
 use raftlens_model::internal::assemble::Assembly;
 

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_analysis::internal::attribution::critical_path::CriticalPath;
-use raftlens_analysis::internal::requests::reasons::Reasons;
-use raftlens_analysis::internal::results::finding::ReasonKind;
-use raftlens_analysis::internal::results::one_request::TimeReason;
+use raftlens_analysis::ReasonKind;
+use raftlens_analysis::internal::attribution::CriticalPath;
+use raftlens_analysis::internal::requests::Reasons;
+use raftlens_analysis::internal::results::TimeReason;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::operation_names::is_name_of;

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_analysis::internal::results::tables::{FailedCalls, LoggedWarning};
+use raftlens_analysis::internal::results::figures::{FailedCalls, LoggedWarning};
 
 use super::extract::dataset::Dataset;
 use super::extract::row::Row;

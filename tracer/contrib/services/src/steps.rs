@@ -4,9 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_analysis::internal::prepare::attributes::NONE;
+use raftlens_analysis::internal::prepare::NONE;
 use raftlens_analysis::internal::results::figures::apportion;
-use raftlens_analysis::internal::results::finding::{Component, ComponentPart, Pattern};
+use raftlens_analysis::{Component, ComponentPart, Pattern};
 
 use super::extract::dataset::Dataset;
 use super::extract::row::{Call, Detail, Row};

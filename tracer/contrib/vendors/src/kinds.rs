@@ -4,13 +4,10 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use raftlens_formats::internal::extensions::{Feature, Registration};
-use raftlens_formats::internal::format::builder::AnyMapping;
-use raftlens_formats::internal::format::detect::{GENERIC, INFER, Kind, TABLE, allows_inference};
-use raftlens_formats::internal::format::error::FormatError;
-use raftlens_formats::internal::format::extension::Extension;
-use raftlens_formats::internal::format::file_format::Format;
-use raftlens_formats::internal::format::input::archive::Member;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
+use raftlens_formats::internal::format::{
+    AnyMapping, Extension, GENERIC, INFER, InputPrefix, Kind, Member, TABLE, allows_inference,
+};
+use raftlens_formats::{Format, FormatError};
 
 use super::adapters::app_map::{self, AppMap};
 use super::adapters::builds::cargo_timings::{self, CargoTimings};

@@ -4,11 +4,7 @@
 //! Each document is converted to JSON and passed to the reader for its kind. That uses the events of
 //! saphyr, and not serde-saphyr: detection has only a prefix, and `convert --partial` keeps what precedes an error.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::detect::known_kind;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::reader::Reader;
+use raftlens_formats::internal::format::{Builder, Chunk, InputPrefix, Reader, known_kind};
 use raftlens_model::internal::fault::{Fault, Parsed};
 use saphyr_parser::{Event, Parser, ScalarStyle};
 

@@ -4,8 +4,7 @@ use std::io::BufReader;
 use std::num::NonZeroUsize;
 
 use raftlens_formats::internal::format;
-use raftlens_formats::internal::threads::Threads;
-use raftlens_formats::{Format, FormatError, ReadOptions};
+use raftlens_formats::{Format, FormatError, ReadOptions, Threads};
 use raftlens_model::{Resource, Span, TraceSet};
 use raftlens_test_support::realistic_spans;
 

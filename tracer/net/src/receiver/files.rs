@@ -8,7 +8,7 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use raftlens_formats::internal::export::rotating_files::{RotatingFiles, is_taken};
+use raftlens_formats::internal::export::{RotatingFiles, is_taken};
 
 use super::ReceiverError;
 use super::existing_file::{self, Content};

@@ -8,7 +8,7 @@ use std::fs;
 use std::io::{self, Write as _};
 use std::path::PathBuf;
 
-use raftlens_formats::internal::export::rotating_files::{RotatingFiles, Segment};
+use raftlens_formats::internal::export::{RotatingFiles, Segment};
 use raftlens_formats::internal::format::write_atomically;
 
 /// The limit on the number of rotated files.

@@ -23,14 +23,15 @@ mod writes;
 use std::sync::Arc;
 use std::time::Duration;
 
-use raftlens_record::internal::stall::{DEFAULT_THRESHOLD, watch_stalls};
-use raftlens_record::internal::stopwatch::Stopwatch;
 use raftlens_record::recorder::{FlightRecorder, Tee};
 use tracing::Subscriber;
 use tracing::dispatcher::SetGlobalDefaultError;
 use tracing::level_filters::STATIC_MAX_LEVEL;
+use raftlens_record::internal::{DEFAULT_THRESHOLD, watch_stalls, Stopwatch};
 
 use self::observer::{Observer, SharedObserver};
+
+
 pub(crate) use self::spans::traced_by_wrapper;
 
 /// The interval at which [`Listener::watch_runtime`] looks for the first Raft node.

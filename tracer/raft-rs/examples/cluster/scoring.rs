@@ -7,9 +7,9 @@ use std::collections::{BTreeSet, HashMap};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
+use raftlens_analysis::internal::analysis::Pipeline;
+use raftlens_analysis::internal::detect::Totals;
 use raftlens_tracer::analysis::{Cause, Options};
-use raftlens_tracer::internal::analysis::pipeline::Pipeline;
-use raftlens_tracer::internal::detect::totals::Totals;
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::fault::Fault;

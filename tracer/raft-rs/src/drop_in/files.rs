@@ -12,8 +12,10 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use std::{fs, io};
 
-use raftlens_record::internal::rotating_files::{RotatingFiles, ignore_missing, write_partial};
-use raftlens_record::internal::{Runs, encode_otlp_protobuf};
+use raftlens_formats::internal::export::{
+    RotatingFiles, encode_otlp_protobuf, ignore_missing, write_partial,
+};
+use raftlens_record::internal::Runs;
 use raftlens_record::model::TraceSet;
 
 /// Maximum number of files with what has ended since a dump. More would slow down a reader.

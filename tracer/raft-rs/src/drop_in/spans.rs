@@ -2,10 +2,10 @@
 
 use std::collections::{HashMap, HashSet};
 
+use raftlens_model::internal::view::recorded::{KEPT, UNSEEN};
+use raftlens_model::internal::view::store_facts::ELAPSED;
 use raftlens_record::internal::DumpTime;
 use raftlens_record::model::conventions::LINK_KIND;
-use raftlens_record::model::internal::view::recorded::{KEPT, UNSEEN};
-use raftlens_record::model::internal::view::store_facts::ELAPSED;
 use raftlens_record::model::{ArcStr, Attribute, Link, Span, SpanId, Status, TraceSet, Value};
 use raftlens_threads::ThreadUsage;
 

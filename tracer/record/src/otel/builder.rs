@@ -20,9 +20,9 @@ use tracing_subscriber::{Layer, Registry};
 use super::error::InitError;
 use super::guard::{Guard, GuardSpanSource};
 use super::level::LevelLayer;
-#[cfg(feature = "otlp")]
-use super::otlp::Protocol;
 use raftlens_formats::Format;
+#[cfg(feature = "otlp")]
+use raftlens_http::otlp::Protocol;
 use raftlens_model::conventions::SERVICE_NAME;
 
 use super::pipeline::{Pipeline, Processor, Sink};

@@ -6,15 +6,15 @@
 use std::time::Duration;
 
 use raftlens_analysis::internal::show::viewer::hide_ambiguous_links;
-use raftlens_http::otlp::Endpoint;
+use raftlens_http::otlp::{Endpoint, Protocol};
 use raftlens_model::TraceSet;
 
-use super::environment::{self, BatchConfig};
+use super::environment::BatchConfig;
 use super::error::{ExportError, InitError};
-use super::otlp::{self, Protocol};
 use super::pipeline::Sink as _;
 use super::queue::Failures;
 use super::service_queues::ServiceQueues;
+use super::{environment, otlp};
 
 /// Timeout for a slow receiver.
 const TIMEOUT: Duration = Duration::from_secs(30);

@@ -4,14 +4,15 @@ use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use opentelemetry_sdk::trace::SpanData;
+use raftlens_http::otlp::Protocol;
+use raftlens_model::{Resource, Span, TraceSet};
 
 use super::error::{ExportError, InitError};
-use super::otlp::{self, Protocol};
+use super::otlp;
 use super::pipeline::Sink;
 use super::queue::Failures;
 use super::span_data::{resource, span_data};
 use crate::fork::ForkMutex;
-use raftlens_model::{Resource, Span, TraceSet};
 
 /// Maximum number of services. Spans of further services are exported under the name of the last.
 const MAX_SERVICES: usize = 64;

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::SpanData;
-use raftlens_analysis::internal::show::jaeger_export::write_file;
+use raftlens_analysis::internal::show::write_file;
 use raftlens_formats::Format;
 use raftlens_model::TraceSet;
 

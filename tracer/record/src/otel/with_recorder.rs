@@ -21,7 +21,7 @@ use super::store::{MemoryHandle, Store};
 use crate::recorder::KeptSink;
 use crate::recorder::{Builder, FlightRecorder};
 #[cfg(feature = "otlp")]
-use raftlens_analysis::internal::show::jaeger_export::jaeger_export;
+use raftlens_analysis::internal::show::jaeger_export;
 #[cfg(feature = "otlp")]
 use raftlens_analysis::internal::show::viewer::hide_ambiguous_links;
 #[cfg(feature = "otlp")]

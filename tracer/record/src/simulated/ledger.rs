@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use foldhash::HashMap;
 use raftlens_model::conventions::LINE;
-use raftlens_model::internal::read_stages::StageRole;
 use raftlens_model::internal::view::store_facts;
+use raftlens_model::read_stages::StageRole;
 use raftlens_model::{Attribute, Span, SpanId, TraceId};
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};

@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 
 use raftlens_graph::Format;
+use raftlens_model::internal::open_spans::UNPROVEN_CANCELLATION;
+use raftlens_model::internal::request_names::ROUTE;
+use raftlens_model::internal::view::polls::{CANCELLED, OUTCOME};
+use raftlens_model::internal::view::store_facts::StoreFact;
 use raftlens_record::model::Span;
-use raftlens_record::model::internal::open_spans::UNPROVEN_CANCELLATION;
-use raftlens_record::model::internal::request_names::ROUTE;
-use raftlens_record::model::internal::view::polls::{CANCELLED, OUTCOME};
-use raftlens_record::model::internal::view::store_facts::StoreFact;
 
 use super::compare::{callers, shape_of};
 

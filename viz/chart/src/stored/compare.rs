@@ -5,14 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
+use raftlens_model::internal::operation_names::shape;
+use raftlens_model::internal::profile::RUN;
+use raftlens_model::internal::request_names::ROUTE;
+use raftlens_model::internal::view::SpanView as _;
+use raftlens_model::internal::view::store_facts::StoreFact;
 use raftlens_record::model::conventions::{
     EVENT_CASE, EVENT_STRUCT, EVENT_VARIABLE, FUNCTION, LINE, QUEUE, TITLE,
 };
-use raftlens_record::model::internal::operation_names::shape;
-use raftlens_record::model::internal::profile::RUN;
-use raftlens_record::model::internal::request_names::ROUTE;
-use raftlens_record::model::internal::view::SpanView as _;
-use raftlens_record::model::internal::view::store_facts::StoreFact;
 use raftlens_record::model::{Span, SpanKind, find};
 
 use super::{NodeId, OmittedRoots, StoredChart};

@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use raftlens_record::model::internal::profile::RUN;
+use raftlens_model::internal::profile::RUN;
 
 use super::{Node, NodeId, OmittedRoots, StoredChart};
 

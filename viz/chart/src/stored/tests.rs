@@ -2,7 +2,7 @@
 
 use raftlens_graph::internal::{ContextTree, Scope};
 use raftlens_graph::{DrawOptions, Format, Options, draw};
-use raftlens_record::model::internal::assemble::Assembly;
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_record::model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};

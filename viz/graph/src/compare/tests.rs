@@ -1,7 +1,7 @@
 //! Tests of graph diffs: matching, and the marks for added, removed, slower and faster elements.
 
 use super::*;
-use crate::internal::Chart;
+use crate::input::chart::Chart;
 use crate::{DrawOptions, draw};
 
 fn run(edges: &[(&str, &str, u64)]) -> FlowGraph {

@@ -23,13 +23,13 @@ use thiserror::Error;
 
 use crate::graph::geometry;
 
-pub(crate) use channels::{separate_edges, widen_gaps};
-pub use embedded::Embedded;
-pub(crate) use fit::place_to_fit;
-pub use geometry::{
+pub use crate::graph::geometry::{
     Direction, EdgeHints, Hints, Outline, Placed, PlacedEdge, Point, RankKind, Rect, Side, Size,
     SizedCluster, SizedEdge, SizedGraph, SizedNode, SizedPort, Splines,
 };
+pub(crate) use channels::{separate_edges, widen_gaps};
+pub use embedded::Embedded;
+pub(crate) use fit::place_to_fit;
 pub use graphviz::Graphviz;
 pub(crate) use indented::Indented;
 pub use json::layout_json;

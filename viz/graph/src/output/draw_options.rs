@@ -41,6 +41,6 @@ pub struct DrawOptions {
     /// A previous layout of a similar graph, used to keep node positions stable.
     pub previous: Option<Previous>,
     /// Target aspect ratio (width / height), as far as packing the connected components allows.
-    /// Only [`Embedded`](crate::internal::Embedded) honours this and `previous`.
+    /// Only [`Embedded`](crate::layout::embedded::Embedded) honours this and `previous`.
     pub aspect: Option<f64>,
 }

@@ -1,5 +1,7 @@
 //! Finds what a chart omits: the calls between its nodes, and the steps with much of the time.
 
+use raftlens_source::CallKind;
+
 use super::check::Mismatch;
 use super::evidence::in_spans::TracedCall;
 use super::figures;
@@ -7,7 +9,6 @@ use super::findings::{Found, Remark};
 use super::names::Match;
 use super::verdicts::Judge;
 use crate::graph::units;
-use crate::input::from_source::CallKind;
 
 /// Maximum number of notes on undrawn steps. A report has as many findings.
 const MAX_NOTES: usize = 3;

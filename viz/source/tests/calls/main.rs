@@ -4,7 +4,7 @@ mod cells;
 mod guesses;
 
 use raftlens_source::Features;
-use raftlens_source::internal::{Source, read};
+use raftlens_source::internal::read::{Source, read};
 
 /// How a call was recorded.
 #[derive(Debug, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! Says what each box of the map stands for. Its tooltip has that sentence, and a test compares the manual.
 
-use raftlens_tracer::internal::model::read_stages::StageRole;
+use raftlens_model::read_stages::StageRole;
 use raftlens_tracer::model::WaitState;
 
 use super::stops::Stop;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use raftlens_graph::internal::{MapRow, Mark, RouteMap, Tone, Track, units};
 use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
+use raftlens_model::read_stages::StageRole;
 use raftlens_tracer::analysis::WaitState;
-use raftlens_tracer::internal::model::read_stages::StageRole;
 
 use super::stops::{Stop, Stops};
 use super::tally::{Exit, OTHERS, Tally, TextCounts, Visits};

@@ -16,14 +16,13 @@ mod way;
 
 use std::collections::BTreeMap;
 
+use raftlens_analysis::internal::attribution::Attribution;
+use raftlens_analysis::internal::prepare::TraceIds;
 use raftlens_graph::internal::site_of;
 use raftlens_graph::{FlowGraph, FlowNode};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::read_stages::STAGES;
 use raftlens_tracer::analysis::Finding;
-use raftlens_tracer::internal::analysis::inputs::TraceIds;
-use raftlens_tracer::internal::analysis::spans::Attribution;
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::read_stages::STAGES;
-
 use raftlens_tracer::model::conventions::FUNCTION;
 use raftlens_tracer::model::{Span, TraceId, TraceSet, WaitState};
 

@@ -2,11 +2,11 @@
 //!
 //! The analysis divides a statement. Its rows are stops like any other, so they get the same columns and captions.
 
+use raftlens_analysis::internal::attribution::Attribution;
+use raftlens_analysis::internal::results::StatementRow::*;
+use raftlens_analysis::internal::results::{StatementRow, StatementTimes};
 use raftlens_graph::internal::Mark;
 use raftlens_graph::{FlowGraph, FlowNode};
-use raftlens_tracer::internal::analysis::figures::StatementRow::{self, *};
-use raftlens_tracer::internal::analysis::figures::StatementTimes;
-use raftlens_tracer::internal::analysis::spans::Attribution;
 
 use super::stops::Stop;
 use super::way::Way;

@@ -2,15 +2,15 @@
 
 use std::sync::LazyLock;
 
-use raftlens_graph::internal::Track;
-use raftlens_tracer::analysis::WaitState::{self, *};
-use raftlens_tracer::internal::analysis::figures::StatementRow;
-use raftlens_tracer::internal::model::read_stages::{self, STAGES, StageRole};
-
 use Stop::{
     Call, Engine, LeaderLease, LeaderRetry, ReadPool, Request, Response, SafeTs, Snapshot, Stage,
     Wait,
 };
+use raftlens_analysis::internal::results::StatementRow;
+use raftlens_graph::internal::Track;
+use raftlens_model::internal::read_stages;
+use raftlens_model::read_stages::{STAGES, StageRole};
+use raftlens_tracer::analysis::WaitState::{self, *};
 
 /// A row of the map.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

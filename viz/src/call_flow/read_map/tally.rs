@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_analysis::internal::attribution::{Attribution, SharedRounds};
+use raftlens_analysis::internal::results::StatementTimes;
 use raftlens_graph::internal::Latency;
 use raftlens_tracer::analysis::WaitState;
-use raftlens_tracer::internal::analysis::figures::StatementTimes;
-use raftlens_tracer::internal::analysis::spans::{Attribution, SharedRounds};
 use raftlens_tracer::model::TraceId;
 
 use super::stops::{Stop, Stops};

@@ -6,11 +6,11 @@
 use std::ops::Range;
 
 use foldhash::HashSet;
+use raftlens_analysis::internal::attribution::{Attribution, Share, is_read};
+use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::view::{Key, SpanView as _};
+use raftlens_model::read_stages::{STAGES, StageRole};
 use raftlens_tracer::analysis::WaitState::{self, *};
-use raftlens_tracer::internal::analysis::spans::{Attribution, Share, is_read};
-use raftlens_tracer::internal::model::assemble::Assembly;
-use raftlens_tracer::internal::model::read_stages::{STAGES, StageRole};
-use raftlens_tracer::internal::model::view::{Key, SpanView as _};
 use raftlens_tracer::model::Span;
 
 use super::stops::Stop::{

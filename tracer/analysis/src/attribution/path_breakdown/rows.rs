@@ -6,14 +6,14 @@ use std::collections::{BTreeMap, HashMap};
 use foldhash::fast::RandomState;
 use raftlens_model::SpanKind;
 use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation::operation_of;
 use raftlens_model::internal::operation_names::shape;
-use raftlens_model::internal::view::targets::Target;
-use raftlens_model::internal::view::{SpanSet, SpanView};
+use raftlens_model::internal::view::{SpanSet, SpanView, Target};
 
 use super::PathBreakdown;
 use super::queues::queue_wait;
 use crate::attribution::critical_path::CriticalPath;
-use crate::prepare::names::{label_of, operation_of, service_of};
+use crate::prepare::names::{label_of, service_of};
 use crate::results::finding::ComponentPart;
 use crate::results::one_request::TimeRow;
 

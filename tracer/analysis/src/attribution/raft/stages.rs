@@ -5,8 +5,8 @@ use std::collections::HashSet;
 use foldhash::fast::RandomState;
 use raftlens_model::TraceId;
 use raftlens_model::internal::assemble::Assembly;
-use raftlens_model::internal::read_stages::{STAGES, StageRole};
 use raftlens_model::internal::view::{Key, SpanSet, SpanView};
+use raftlens_model::read_stages::{STAGES, StageRole};
 
 use crate::attribution::raft::client_side::{READ_POOL, SAFE_TS};
 use crate::attribution::raft::errors::{is_cancellation, known_error};

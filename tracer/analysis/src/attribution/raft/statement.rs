@@ -1,6 +1,6 @@
 //! Divides a logged statement of TiDB into its rows, and finds the wait that its verdict explains.
 
-use raftlens_model::internal::StoreStep;
+use raftlens_model::internal::store_step::StoreStep;
 
 use super::attribution::Attribution;
 use super::logged::LoggedWait;

@@ -6,10 +6,10 @@ use std::collections::HashMap;
 use foldhash::fast::RandomState;
 use raftlens_model::ArcStr;
 use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation::operation_of;
 use raftlens_model::internal::operation_names::{OperationName, shape};
 use raftlens_model::internal::view::{SpanSet, SpanView};
 
-use crate::prepare::names::operation_of;
 use crate::results::tables::Operation;
 
 /// Maximum number of distinct operations. Further ones share one overflow entry.

@@ -11,7 +11,7 @@ use std::ops::Range;
 use std::sync::OnceLock;
 
 use foldhash::fast::RandomState;
-use raftlens_formats::internal::threads::Threads;
+use raftlens_formats::Threads;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::routes::{RequestCount, shared_routes};
 use raftlens_model::internal::view::{SpanSet, SpanView};
@@ -36,8 +36,9 @@ use crate::prepare::window::linked_traces::LinkedTracePart;
 use crate::requests::reasons::Reasons;
 use crate::results::budget::Budget;
 use crate::results::report::Report;
-pub(crate) use crate::results::tables::Operation;
 use crate::stats::regression_gate::{RegressionGateOutcomes, WorseThan};
+
+pub(crate) use crate::results::tables::Operation;
 
 impl Operation {
     fn to_name(&self) -> OperationName {

@@ -2,7 +2,7 @@
 
 use raftlens_model::WaitState;
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::read_stages::StageRole;
+use raftlens_model::read_stages::StageRole;
 
 use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::engine::EngineUse;

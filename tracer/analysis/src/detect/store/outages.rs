@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_model::internal::duration::write_duration as duration;
+
 use crate::detect::raft::walk::outages::Outage;
 use crate::requests::holdup::Holdup;
 use crate::results::cause::Cause;
-use crate::results::figures::duration;
 use crate::results::finding::Finding;
 use crate::results::place::{Place, list_stores};
 use crate::stats::periods::{self, is_concurrent, length, touching};

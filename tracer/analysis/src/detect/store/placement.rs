@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_model::{TraceId, WaitState};
 
 use super::read_totals::ReadTotals;
@@ -14,7 +15,7 @@ use crate::attribution::timeline::Timelines;
 use crate::attribution::timeline::store::LONG_NS;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
-use crate::results::figures::{count, duration};
+use crate::results::figures::count;
 use crate::results::finding::{Details, Finding, Novelty, ShareOf, StoreDetails};
 use crate::results::place::{Place, list_stores};
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_model::sketch::Sketch;
 use raftlens_model::{ArcStr, WaitState};
 
@@ -9,7 +10,7 @@ use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::client_side::STALE_READ;
 use crate::attribution::raft::facts::{Facts, RETRIED};
 use crate::results::cause::Cause;
-use crate::results::figures::{count, duration};
+use crate::results::figures::count;
 use crate::results::read_modes::{LeaseMisses, ReadModeRow};
 use crate::results::wait_labels::{mode_label, reject_label};
 use crate::tuning::TUNING;

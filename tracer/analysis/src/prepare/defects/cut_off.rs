@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 
 use foldhash::fast::RandomState;
-use raftlens_model::internal::read_stages::StageRole;
 use raftlens_model::internal::view::{Key, SpanView as _};
+use raftlens_model::read_stages::StageRole;
 use raftlens_model::{Span, TraceId, TraceSet};
 
 use super::{Defect, DefectKind};

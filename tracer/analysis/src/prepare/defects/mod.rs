@@ -34,7 +34,7 @@ pub(crate) mod workers;
 
 use std::collections::BTreeMap;
 
-use raftlens_formats::internal::threads::Threads;
+use raftlens_formats::Threads;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::SpanSet;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
@@ -89,7 +89,7 @@ raftlens_model::enum_table! {
 
 impl DefectKind {
     /// Whether such spans are sound, and only worth a note.
-    pub(crate) fn is_benign(self) -> bool {
+    pub fn is_benign(self) -> bool {
         use DefectKind::{CancelledRequest, DuplicateRoot, LongLivedRoot, Stream, WorkerThread};
         matches!(self, CancelledRequest | DuplicateRoot | LongLivedRoot | Stream | WorkerThread)
     }

@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, HashSet};
 use std::path::{Path, PathBuf};
 
-use raftlens_formats::internal::format::files::{FileList, FileSet, describe_overlaps};
-use raftlens_formats::internal::format::{self, LogSource, Notice};
+use raftlens_formats::internal::format;
+use raftlens_formats::internal::format::{FileList, FileSet, LogSource, Notice, describe_overlaps};
 use raftlens_formats::{Format, SpanStream, Warning};
 use raftlens_model::TraceSet;
 use raftlens_model::internal::repair::{Repairs, repair};

@@ -9,8 +9,7 @@ use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 
 use raftlens_formats::internal::format;
-use raftlens_formats::internal::threads::Threads;
-use raftlens_formats::{FormatError, InputFormat, ReadOptions, SpanStream, Warning};
+use raftlens_formats::{FormatError, InputFormat, ReadOptions, SpanStream, Threads, Warning};
 use raftlens_model::TraceSet;
 use raftlens_model::internal::repair::untraced_callers;
 use raftlens_model::redact::Redaction;

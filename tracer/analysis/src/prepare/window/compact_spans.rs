@@ -7,13 +7,13 @@
 use std::mem;
 
 use raftlens_model::internal::client_names::ClientSpanNames;
-use raftlens_model::internal::view::polls::{self, Polls};
-use raftlens_model::internal::view::quorum::{self, RecordedQuorum};
-use raftlens_model::internal::view::recorded::{self, Dropped, Sampling};
-use raftlens_model::internal::view::store_facts::{self, StoreFact, ThreadTimes};
-use raftlens_model::internal::view::targets::is_peer_key;
+use raftlens_model::internal::view::polls::Polls;
+use raftlens_model::internal::view::quorum::RecordedQuorum;
+use raftlens_model::internal::view::recorded::Dropped;
+use raftlens_model::internal::view::store_facts::{StoreFact, ThreadTimes};
 use raftlens_model::internal::view::{
-    Gap, Key, LinkView, SpanSet, SpanView, failure_of, longest_gap, masked_warnings, parse_integer,
+    Gap, Key, LinkView, Sampling, SpanSet, SpanView, failure_of, is_peer_key, longest_gap,
+    masked_warnings, parse_integer, polls, quorum, recorded, store_facts,
 };
 use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, SpanKind, TraceId, Value};
 

@@ -11,7 +11,8 @@ mod text;
 
 use raftlens_model::TraceId;
 
-use crate::analysis::catalog;
+use crate::report::catalog;
+
 pub use crate::results::figures;
 pub use table::{Align, Table};
 

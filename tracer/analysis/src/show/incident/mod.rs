@@ -15,11 +15,12 @@ mod subtitle;
 mod zoom;
 
 use raftlens_model::TraceSet;
+use raftlens_model::internal::duration::write_duration as duration;
 
 use super::request_view::Emphasis;
 use super::request_view::wording::capitalized;
 use crate::analysis::{Analysis, Finding};
-use crate::results::figures::{count, duration};
+use crate::results::figures::count;
 use crate::results::measured::{Plot, Recency};
 use crate::stats::periods::{Period, hull, length, overlap, widened};
 

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation::operation_of;
 use raftlens_model::internal::operation_names::shape;
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, Status, TraceId, TraceSet};
@@ -13,7 +14,6 @@ use super::model::{Incident, Lane, Mark, MarkKind, Requests};
 use super::zoom;
 use crate::analysis::{Analysis, Class, Finding, Place, Population, Request};
 use crate::attribution::path_breakdown::repair::assemble;
-use crate::prepare::names::operation_of;
 use crate::results::evidence::resource_text;
 use crate::results::figures::count;
 use crate::results::finding::{ComponentPart, Pattern, ReasonKind};

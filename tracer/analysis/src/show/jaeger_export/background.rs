@@ -3,13 +3,13 @@
 use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
+use raftlens_formats::internal::format::enclosed::{EVENT, SCOPE, enclose};
 use raftlens_model::conventions::OWNER;
 use raftlens_model::internal::view::Key;
 use raftlens_model::internal::view::store_facts::StoreFact;
 use raftlens_model::{Span, SpanEvent, TraceId, TraceSet};
 
 use super::names;
-use crate::show::viewer::enclosed::{EVENT, SCOPE, enclose};
 
 /// Removes background traces, and returns how many of them had been drawn as requests.
 ///

@@ -3,8 +3,10 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
+use raftlens_formats::internal::format::enclosed::{Embedding, SCOPE};
 use raftlens_formats::internal::format::name_after_node;
 use raftlens_model::conventions::{SERVICE_NAME, is_of_log};
+use raftlens_model::internal::parts;
 use raftlens_model::{
     ArcStr, Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
@@ -12,7 +14,6 @@ use raftlens_model::{
 use super::bar_facts::{BarFacts, BarKind};
 use super::names::STALL_NS;
 use super::{Audience, resolution};
-use crate::show::viewer::enclosed::{Embedding, SCOPE, parts};
 use crate::stats::periods::Period;
 
 /// One microsecond in nanoseconds: the resolution of viewers.

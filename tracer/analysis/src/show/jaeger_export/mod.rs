@@ -41,6 +41,7 @@ use std::path::Path;
 
 use foldhash::fast::RandomState;
 use raftlens_formats::internal::format;
+use raftlens_formats::internal::format::enclosed::{Embedding, SCOPE};
 use raftlens_formats::{Format, WriteFileError};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::redact::Redaction;
@@ -50,12 +51,11 @@ use crate::analysis::options::{Options, Retain};
 use crate::analysis::{Analysis, Finding, Request};
 use crate::attribution::raft::attribution::{Attribution, is_read, is_store_span, is_write};
 use crate::attribution::timeline::Timelines;
-use crate::show::viewer::enclosed::{Embedding, SCOPE};
 use builder::{Services, TraceBuilder};
 use owners::Owners;
 
 pub(crate) use bar_facts::{AckOrder, BarFacts, BarKind};
-pub use names::{cause_label, wait_label};
+pub use names::wait_label;
 pub(crate) use round::queued_from;
 
 /// The attribute of a slow request that has the row of its cause in the table of `raftlens slow`.

@@ -1,8 +1,8 @@
 //! Span names and attributes of the Jaeger export.
 
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::read_stages::StageRole;
 use raftlens_model::internal::view::integer;
+use raftlens_model::read_stages::StageRole;
 use raftlens_model::{Attribute, Span, WaitState};
 
 use super::builder::text;
@@ -22,12 +22,6 @@ pub(super) fn root_name<'a>(recorded: &'a Span, facts: &Facts) -> &'a str {
         ReadKind::Scan => "scan",
         _ => "read",
     }
-}
-
-/// Returns a cause in a few words, for span names and titles. It may change between releases;
-/// [`Cause::as_str`] does not.
-pub fn cause_label(cause: Cause) -> String {
-    cause.name().to_owned()
 }
 
 /// A wakeup runs no code, so one that lasts at least this long is labelled as off-CPU time.

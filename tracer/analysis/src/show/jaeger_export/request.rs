@@ -3,8 +3,8 @@
 //! A stage is the work between two handoffs: the functions that one thread ran for the request.
 
 use raftlens_model::internal::assemble::Assembly;
-use raftlens_model::internal::read_stages::StageRole;
 use raftlens_model::internal::view::{Key, SpanView as _};
+use raftlens_model::read_stages::StageRole;
 use raftlens_model::{Span, SpanEvent, SpanKind};
 
 use super::builder::{BuilderBar, Services, TraceBuilder, text};

@@ -5,7 +5,7 @@
 
 use raftlens_model::Span;
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::read_stages::StageRole;
+use raftlens_model::read_stages::StageRole;
 
 use super::builder::{US, text};
 

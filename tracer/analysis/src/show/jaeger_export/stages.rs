@@ -2,8 +2,9 @@
 
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::read_stages::StageRole::{self, *};
 use raftlens_model::internal::view::{Key, SpanView as _};
+use raftlens_model::read_stages::StageRole;
+use raftlens_model::read_stages::StageRole::*;
 use raftlens_model::{Span, SpanId, WaitState};
 
 use super::bar_facts::BarKind;

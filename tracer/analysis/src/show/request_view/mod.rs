@@ -29,10 +29,11 @@ use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::SpanView as _;
 
 use crate::analysis::Analysis;
-use crate::analysis::spans::{MainRequest, TimeRow};
+use crate::analysis::one_trace::MainRequest;
 use crate::attribution::critical_path::{CriticalPath, Step, StepKind};
 use crate::attribution::path_breakdown::repair::assemble;
 use crate::extensions;
+use crate::results::one_request::TimeRow;
 use rows::span_tree;
 
 pub use crate::attribution::timeline::node_work::NodeWork;

@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
+use raftlens_formats::internal::format::enclosed;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::operation_names::shape;
 use raftlens_model::internal::view::SpanView as _;
@@ -10,7 +11,6 @@ use raftlens_model::{Span, SpanKind};
 
 use crate::attribution::critical_path::{CriticalPath, StepKind};
 use crate::prepare::names::service_of;
-use crate::show::viewer::enclosed;
 
 /// A wrapper leaves less than 1/N of its parent uncovered, and has less than 1/N as self time.
 const WRAPPER_DIVISOR: u64 = 10;

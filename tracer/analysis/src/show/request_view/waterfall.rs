@@ -7,8 +7,9 @@ use raftlens_model::internal::view::SpanView as _;
 
 use super::rows::span_tree;
 use super::{RequestView, TreeOptions, with_shapes, wording};
-use crate::analysis::spans::{MainRequest, RequestReasons, TimeTable};
+use crate::analysis::one_trace::{MainRequest, RequestReasons};
 use crate::analysis::{Analysis, Request};
+use crate::attribution::path_breakdown::rows::TimeTable;
 use crate::attribution::raft::facts::Facts;
 use crate::prepare::names::{label_of, service_of};
 use crate::show::jaeger_export::JaegerExport;

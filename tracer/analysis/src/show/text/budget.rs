@@ -1,7 +1,9 @@
 //! Renders the first line of a report, and the time budget of all requests.
 
+use raftlens_model::internal::duration::write_duration as duration;
+
 use crate::results::budget::{Budget, Population};
-use crate::results::figures::{count, duration, share, time_range, whole_percent};
+use crate::results::figures::{count, share, time_range, whole_percent};
 use crate::results::parts::{MOST_PARTS, parts};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};

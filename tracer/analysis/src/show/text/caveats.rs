@@ -1,10 +1,11 @@
 //! Caveats about the input of an analysis: gaps, clock skew, instrumentation defects and repairs.
 
+use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_model::internal::repair::Repairs;
 
 use crate::prepare::clocks::{ClockPair, Clocks};
 use crate::prepare::defects::Defect;
-use crate::results::figures::{count, duration};
+use crate::results::figures::count;
 use crate::results::gap::Gap;
 use crate::results::report::Scope;
 use crate::show::document::Document;

@@ -1,6 +1,7 @@
 //! The tables of `--verbose`, `--totals`, `--group-by` and `--what-if`.
 
 use raftlens_model::WaitState;
+use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_model::internal::operation_names::NAMES_MAX;
 use raftlens_model::sketch::Sketch;
 
@@ -8,7 +9,7 @@ use crate::analysis::breakdown::{CauseSearch, RequestBreakdown, SlowGroup, Store
 use crate::analysis::options::Options;
 use crate::attribution::what_if::WhatIfOutcome;
 use crate::results::budget::Population;
-use crate::results::figures::{change, count, duration, percent, share};
+use crate::results::figures::{change, count, percent, share};
 use crate::results::tables::{Difference, GroupBy};
 use crate::results::wait_labels::wait_label;
 use crate::show::document::Align::{Left, Right};

@@ -1,8 +1,10 @@
 //! Renders findings on traces: a block for the first, and a line for each that no table has.
 
+use raftlens_model::internal::duration::write_duration as duration;
+
 use super::{causes, is_brief_evidence};
 use crate::analysis::breakdown::CauseSearch;
-use crate::results::figures::{count, duration};
+use crate::results::figures::count;
 use crate::results::finding::{Basis, Finding, FindingTable, Novelty};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};

@@ -2,9 +2,11 @@
 
 use std::cmp::Reverse;
 
+use raftlens_model::internal::duration::write_duration as duration;
+
 use super::table_size::{TableSize, compared};
 use crate::results::budget::{Budget, OperationLatency};
-use crate::results::figures::{count, duration};
+use crate::results::figures::count;
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
 

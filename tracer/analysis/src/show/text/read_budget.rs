@@ -1,8 +1,8 @@
 //! The table of the stages of TiKV's reads, before and during an incident.
 
-use crate::analysis::figures::{ReadBudget, ReadStage, StageTime};
 use crate::results::changes::Unit;
 use crate::results::figures::{count, percent};
+use crate::results::read_budget::{ReadBudget, ReadStage, StageTime};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};
 

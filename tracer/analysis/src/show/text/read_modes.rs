@@ -1,8 +1,9 @@
 //! Renders the table of read modes, of one run or of two.
 
+use raftlens_model::internal::duration::write_duration as duration;
+
 use super::table_size::compared;
 use crate::results::budget::Budget;
-use crate::results::figures::duration;
 use crate::results::read_modes::{LeaseMisses, ReadModeRow};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};

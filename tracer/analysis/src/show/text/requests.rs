@@ -1,9 +1,11 @@
 //! The section on the requests of services: three tables of what was counted, and then a few findings.
 
+use raftlens_model::internal::duration::write_duration as duration;
+
 use super::table_size::TableSize;
 use super::{Text, budget, causes, caveats, details, findings, operations, stated, steps};
 use crate::analysis::{Budget, CauseTable, Finding, Options, Population, Section, ShareOf};
-use crate::results::figures::{count, duration};
+use crate::results::figures::count;
 use crate::results::label::FindingLabel;
 use crate::results::parts::joined_rows;
 use crate::show::document::Document;

@@ -3,9 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftlens_model::internal::duration::write_duration as duration;
+
 use super::table_size::{TableSize, compared};
 use crate::results::budget::{Budget, BudgetRow};
-use crate::results::figures::{duration, percents, whole_percent};
+use crate::results::figures::{percents, whole_percent};
 use crate::results::finding::Component;
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};

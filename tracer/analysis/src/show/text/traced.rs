@@ -1,8 +1,10 @@
 //! The section on the traces of a Raft store: a line of counts, one table, and the first finding.
 
+use raftlens_model::internal::duration::write_duration as duration;
+
 use super::{Text, budget, causes, details, findings, read_modes};
 use crate::analysis::{Budget, CauseTable, Finding, Section, ShareOf};
-use crate::results::figures::{count, duration};
+use crate::results::figures::count;
 use crate::results::parts::joined_rows;
 use crate::results::tables::GroupBy;
 use crate::show::document::Document;

@@ -18,5 +18,4 @@ mod links;
 pub use check::{DisplayError, Fault, check};
 pub use links::hide_ambiguous_links;
 pub use links::with_links;
-pub use raftlens_formats::internal::format::enclosed;
 pub use raftlens_formats::internal::parents::Parents;

@@ -7,8 +7,8 @@ mod writes;
 use std::ops::Range;
 
 use expect_test::{Expect, expect};
-use raftlens_analysis::internal::analysis::pipeline::Pipeline;
-use raftlens_analysis::internal::attribution::capabilities::Coverage;
+use raftlens_analysis::internal::analysis::Pipeline;
+use raftlens_analysis::internal::attribution::Coverage;
 use raftlens_analysis::{Cause, Explanation, Options, Place, SpanMapping};
 use raftlens_formats::internal::format;
 use raftlens_model::internal::assemble::Assembly;
@@ -439,7 +439,7 @@ fn the_verdict_on_all_processes_replaces_that_of_one_recorder() {
     let (mut leader, mut voters) = (cluster.traces(), cluster.traces());
     leader.spans.retain(|span| span.resource == 1);
     voters.spans.retain(|span| span.resource != 1);
-    let view = raftlens_analysis::internal::show::jaeger_export::jaeger_export(&leader).traces;
+    let view = raftlens_analysis::internal::show::jaeger_export(&leader).traces;
     let mut exported = Vec::new();
     format::write(&view, &mut exported, format::Format::OtlpJsonLines).unwrap();
     let mut pipeline = Pipeline::new(&Options::embedded());

@@ -1,6 +1,6 @@
 //! Verdicts on writes, with all spans of the convention and with only `raft.write`.
 
-use raftlens_analysis::internal::detect::store::read_totals::JudgedRead;
+use raftlens_analysis::internal::detect::JudgedRead;
 use raftlens_model::WaitState;
 
 use super::*;

@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use raftlens_formats::internal::format::enclosed;
 use raftlens_model::TraceId;
-use raftlens_net::internal::live::client::trace_ids;
 use raftlens_net::internal::live::gather::{Backend, Page, Search};
+use raftlens_net::internal::live::trace_ids;
 
 use super::address::Selection;
 use super::{ClickHouseError, ClickHouseQuery, sql};

@@ -58,8 +58,9 @@ use statement::{Database, DryRun};
 
 pub(crate) use spans::number;
 
-pub use address::{CLICKHOUSE_SCHEME, ClickHouseQuery};
+pub use address::ClickHouseQuery;
 pub use error::ClickHouseError;
+pub use raftlens_net::internal::live::CLICKHOUSE_SCHEME;
 
 /// Traces fetched from ClickHouse.
 #[derive(Debug)]

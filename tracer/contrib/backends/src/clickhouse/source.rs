@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
 
-use raftlens_formats::internal::format::builder::Builder;
+use raftlens_formats::internal::format::Builder;
 use raftlens_model::{SpanId, TraceId, TraceSet};
 use serde::Deserialize;
 

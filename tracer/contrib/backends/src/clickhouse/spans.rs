@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use raftlens_formats::internal::format::builder::{Builder, Interner};
+use raftlens_formats::internal::format::{Builder, Interner};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{
     ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, Status, TraceId, Value, find,

@@ -8,8 +8,10 @@
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
-use raftlens_analysis::internal::analysis::backend::{Reasons, Totals, detect};
-use raftlens_analysis::internal::analysis::inputs::adjusted_count;
+use raftlens_analysis::internal::analysis::backend::detect;
+use raftlens_analysis::internal::detect::Totals;
+use raftlens_analysis::internal::prepare::adjusted_count;
+use raftlens_analysis::internal::requests::Reasons;
 use raftlens_analysis::{Finding, Options};
 use raftlens_model::{Span, TraceId, TraceSet};
 use raftlens_services::census::{Census, CountedFinding, MatchCounts};

@@ -39,7 +39,7 @@ mod thresholds;
 
 use raftlens_analysis::Finding;
 use raftlens_analysis::Options;
-use raftlens_analysis::internal::analysis::backend::Totals;
+use raftlens_analysis::internal::detect::Totals;
 
 use crate::clickhouse::connection::Connection;
 use crate::clickhouse::{ClickHouseError, ClickHouseQuery};

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_analysis::internal::analysis::figures::RequestLimit;
+use raftlens_analysis::internal::results::figures::RequestLimit;
 use raftlens_model::internal::operation_names::shape;
 use raftlens_services::select::counted::{CountedOperation, STEP_LIMITS, limits_of_counted};
 

@@ -6,8 +6,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use raftlens_net::internal::otlp::Backoff;
-use raftlens_net::internal::receiver::Signal;
-use raftlens_net::internal::receiver::sink::Monitor;
+use raftlens_net::internal::receiver::{Monitor, Signal};
 use tokio::runtime;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
-use raftlens_net::internal::receiver::Signal;
-use raftlens_net::internal::receiver::sink::{ForwardSink, Request};
+use raftlens_net::internal::receiver::{ForwardSink, Request, Signal};
 
 use super::queue::{Queue, disk_bytes};
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use raftlens_net::internal::receiver::sink::write_metric_header;
+use raftlens_net::internal::receiver::write_metric_header;
 
 use super::{CauseCount, DroppedCount, ForwardCounts, SignalCounts};
 

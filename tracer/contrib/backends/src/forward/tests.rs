@@ -16,8 +16,8 @@ use hyper_util::server::conn::auto;
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::tonic::trace::v1::{ResourceSpans, ScopeSpans, Span};
 use prost14::Message as _;
-use raftlens_net::internal::otlp::Backoff;
-use raftlens_net::internal::receiver::sink::{Encoding, ForwardSink as _, Request};
+use raftlens_net::internal::otlp::{Backoff, Encoding};
+use raftlens_net::internal::receiver::{ForwardSink as _, Request, Signal};
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 use tokio::net::TcpListener;
@@ -25,7 +25,7 @@ use tokio::time::sleep;
 
 use super::destination::{Destinations, resolve};
 use super::inlet::QueueInput;
-use super::{Forwarder, Forwarding, Signal, SignalCounts};
+use super::{Forwarder, Forwarding, SignalCounts};
 
 #[derive(Clone, Copy, Debug)]
 enum Reply {

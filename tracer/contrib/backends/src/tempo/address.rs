@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use raftlens_http::Url;
 use raftlens_model::TraceId;
-use raftlens_net::internal::live::time;
+use raftlens_net::internal::live::{TEMPO_SCHEME, time};
 use serde_json::Value;
 
-use super::{TEMPO_SCHEME, TempoError};
+use super::TempoError;
 
 /// A Tempo endpoint and query parameters, parsed with [`FromStr`].
 #[derive(Clone, Debug, PartialEq)]

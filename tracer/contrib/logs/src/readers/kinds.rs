@@ -3,20 +3,13 @@
 use std::time::SystemTime;
 
 use raftlens_formats::internal::extensions::{Feature, Registration};
-use raftlens_formats::internal::format::detect::embedded::{EmbeddedJson, STORE_LOG};
-use raftlens_formats::internal::format::detect::{Kind, PREFIX_BYTES, has_spans};
-use raftlens_formats::internal::format::error::{FormatError, UNCLOSED_SPANS};
-use raftlens_formats::internal::format::extension::Extension;
-use raftlens_formats::internal::format::file_format::Format;
-use raftlens_formats::internal::format::files::{FileList, FileSet};
-use raftlens_formats::internal::format::normalized_log::NormalizedLog;
 use raftlens_formats::internal::format::otlp::json_read::OtlpJson;
-use raftlens_formats::internal::format::parse::normalize::normalized;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::reader::Reader;
-use raftlens_formats::internal::format::tracing_log;
-use raftlens_formats::internal::format::tracing_log::json::SpanLog;
 use raftlens_formats::internal::format::tracing_log::text::SpanTextLog;
+use raftlens_formats::internal::format::{
+    EmbeddedJson, Extension, FileList, FileSet, InputPrefix, Kind, NormalizedLog, PREFIX_BYTES,
+    Reader, STORE_LOG, SpanLog, UNCLOSED_SPANS, has_spans, normalized, tracing_log,
+};
+use raftlens_formats::{Format, FormatError};
 
 use super::envelope::{is_cluster_dump, truncation_width};
 use super::files::set::LogFiles;

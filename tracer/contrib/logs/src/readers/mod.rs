@@ -50,17 +50,17 @@ pub use records::details::strip_details;
 pub(crate) use scan::program::{Program, has_sign};
 pub(crate) use scan::reader::LogReader;
 
-pub use raftlens_formats::internal::format::files::IN_ARCHIVE;
+pub use raftlens_formats::internal::format::IN_ARCHIVE;
 #[doc(inline)]
-pub use raftlens_formats::internal::format::files::Overlap;
-pub use raftlens_formats::internal::format::node_spans::tell_nodes_apart;
-pub use raftlens_formats::internal::format::time::timestamps::moment_ns;
+pub use raftlens_formats::internal::format::Overlap;
+pub use raftlens_formats::internal::format::moment_ns;
+pub use raftlens_formats::internal::format::tell_nodes_apart;
 pub use raftlens_formats::internal::format::{LogSource, name_after_node};
 pub use raftlens_metrics::readers;
 pub use raftlens_metrics::readers::{Metric, known_metrics};
 pub use raftlens_model::conventions::is_of_log;
 
-pub(crate) use raftlens_formats::internal::format::time::timestamps::{LogTime, year_after};
+pub(crate) use raftlens_formats::internal::format::{LogTime, year_after};
 
 /// Span name of a single store request, which TiDB logs separately from its statement.
 pub const STORE_REQUEST: &str = "request to a store";

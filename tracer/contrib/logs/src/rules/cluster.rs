@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::prepare::period::Moment;
-use raftlens_analysis::internal::results::evidence::{Evidence, NodeName};
+use raftlens_analysis::Moment;
+use raftlens_analysis::internal::attribution::Attribution;
 use raftlens_analysis::internal::results::figures::count;
-use raftlens_analysis::internal::results::measured::MeasuredCluster;
-use raftlens_analysis::internal::results::stores::{ETCD, HASHICORP, KUBERNETES, LIBRARIES};
+use raftlens_analysis::internal::results::{
+    ETCD, Evidence, HASHICORP, KUBERNETES, LIBRARIES, MeasuredCluster, NodeName,
+};
 use raftlens_metrics::rules::join::Scraped;
 use raftlens_metrics::rules::member::Cluster;
 use raftlens_model::internal::duration::write_duration;

@@ -2,15 +2,10 @@
 
 use std::sync::Arc;
 
-use raftlens_analysis::internal::attribution::raft::facts::Facts;
-use raftlens_analysis::internal::requests::explanation::Explanation;
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::confidence::Confidence;
-use raftlens_analysis::internal::results::evidence::Evidence;
-use raftlens_analysis::internal::results::logs::{Diagnosis, DiagnosisKind};
-use raftlens_analysis::internal::results::measured::MeasuredIncident;
-use raftlens_analysis::internal::results::place::Place;
-use raftlens_analysis::internal::show::text::causes::NOT_LOGGED;
+use raftlens_analysis::internal::attribution::Facts;
+use raftlens_analysis::internal::results::{Diagnosis, DiagnosisKind, Evidence, MeasuredIncident};
+use raftlens_analysis::internal::show::causes::NOT_LOGGED;
+use raftlens_analysis::{Cause, Confidence, Explanation, Place};
 
 use super::evidence_kind::EvidenceKind;
 use super::tables;
@@ -294,7 +289,7 @@ pub(super) fn weigh(mut candidates: Vec<Diagnosis>) -> Option<Diagnosis> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raftlens_analysis::internal::results::evidence::NodeName;
+    use raftlens_analysis::internal::results::NodeName;
 
     fn stated(cause: Cause) -> Diagnosis {
         let node = NodeName { name: "n1".into(), file: "n1.log".into() };

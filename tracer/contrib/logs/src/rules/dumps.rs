@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_analysis::internal::results::evidence::{Evidence, NodeName};
+use raftlens_analysis::internal::results::{Evidence, NodeName};
 use raftlens_metrics::rules::snapshots::Snapshots;
 use raftlens_model::ArcStr;
 

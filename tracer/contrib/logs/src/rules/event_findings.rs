@@ -1,13 +1,10 @@
 //! Explains requests and logs by node events alone, for stores that do not log what a request waited
 //! for. The first event in the order of `stores/events.toml` is the cause; later ones are symptoms.
 
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::logged::{EVENT, Logged};
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::evidence::Evidence;
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::attribution::{Attribution, EVENT, Logged};
 use raftlens_analysis::internal::results::figures::count;
-use raftlens_analysis::internal::results::logs::{Diagnosis, LogFinding};
-use raftlens_analysis::internal::results::stores::{KUBERNETES, PD};
+use raftlens_analysis::internal::results::{Diagnosis, Evidence, KUBERNETES, LogFinding, PD};
 use raftlens_model::NodeEvent;
 use raftlens_model::internal::duration::write_duration;
 

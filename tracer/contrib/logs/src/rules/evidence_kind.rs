@@ -1,10 +1,8 @@
 //! The three kinds of evidence on which a log may name a cause. Without one, it does not show why.
 
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::logged::LoggedWait;
-use raftlens_analysis::internal::results::causality::Outcomes;
-use raftlens_analysis::internal::results::confidence::Confidence;
-use raftlens_analysis::internal::results::evidence::Evidence;
+use raftlens_analysis::Confidence;
+use raftlens_analysis::internal::attribution::{Attribution, LoggedWait};
+use raftlens_analysis::internal::results::{Evidence, Outcomes};
 use raftlens_model::WaitState;
 
 use crate::rules::attribution::details::Detail;

@@ -4,28 +4,17 @@ use std::any::Any;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use raftlens_analysis::internal::analysis::Analysis;
-use raftlens_analysis::internal::analysis::breakdown::NodeBreakdown;
-use raftlens_analysis::internal::analysis::rounds::{Round, Rounds};
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::facts::Facts;
-use raftlens_analysis::internal::attribution::timeline::history::History;
-use raftlens_analysis::internal::detect::store::judge::ReadJudge;
-use raftlens_analysis::internal::detect::totals::Totals;
+use raftlens_analysis::internal::analysis::{NodeBreakdown, Round, Rounds};
+use raftlens_analysis::internal::attribution::{Attribution, Facts, History};
+use raftlens_analysis::internal::detect::{ReadJudge, Totals};
 use raftlens_analysis::internal::extensions::{
     LogDetector, LogExtension, LogState, LoggedFindings, Registration, Slot,
 };
-use raftlens_analysis::internal::prepare::period::Moment;
-use raftlens_analysis::internal::prepare::window::linked_traces::LinkedTracePart;
-use raftlens_analysis::internal::requests::explanation::Explanation;
-use raftlens_analysis::internal::requests::request::Request;
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::finding::Finding;
-use raftlens_analysis::internal::results::logs::Diagnosis;
-use raftlens_analysis::internal::results::stores::HASHICORP;
+use raftlens_analysis::internal::prepare::LinkedTracePart;
+use raftlens_analysis::internal::results::{Diagnosis, HASHICORP};
 use raftlens_analysis::internal::show::document::Document;
-use raftlens_analysis::internal::show::request_view::RequestView;
-use raftlens_analysis::internal::show::text::Text;
+use raftlens_analysis::internal::show::{RequestView, Text};
+use raftlens_analysis::{Analysis, Cause, Explanation, Finding, Moment, Request};
 use raftlens_metrics::rules as metrics;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{ArcStr, Span, SpanId, TraceId, TraceSet, WaitState};

@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_analysis::internal::results::cause_table::CauseRow;
-use raftlens_analysis::internal::results::finding::{Basis, Details, Finding, StoreDetails};
-use raftlens_analysis::internal::results::logs::{LogFinding, LogReport, RecordKind};
-use raftlens_analysis::internal::stats::significance::Counts;
+use raftlens_analysis::internal::results::{LogFinding, LogReport, RecordKind};
+use raftlens_analysis::{Basis, CauseRow, Counts, Details, Finding, StoreDetails};
 use raftlens_model::TraceId;
 use raftlens_model::sketch::Sketch;
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_analysis::internal::attribution::timeline::history::{History, PlaceHistory, Track};
-use raftlens_analysis::internal::results::place::Place;
+use raftlens_analysis::Place;
+use raftlens_analysis::internal::attribution::{History, PlaceHistory, Track};
 use raftlens_analysis::internal::stats::periods::Period;
 use raftlens_model::NodeEvent;
 

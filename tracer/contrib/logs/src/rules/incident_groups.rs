@@ -3,11 +3,9 @@
 //! No finding rests on this. It fills the released `groups` of the JSON and `ReadTotals::groups`,
 //! which name the cause even in an input without requests.
 
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::facts::Facts;
-use raftlens_analysis::internal::attribution::raft::logged::{EVENT, Logged};
-use raftlens_analysis::internal::requests::explanation::Explanation;
-use raftlens_analysis::internal::results::logs::Diagnosis;
+use raftlens_analysis::Explanation;
+use raftlens_analysis::internal::attribution::{Attribution, EVENT, Facts, Logged};
+use raftlens_analysis::internal::results::Diagnosis;
 use raftlens_model::TraceId;
 
 use super::cluster::Logs;

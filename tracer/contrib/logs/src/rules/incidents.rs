@@ -1,10 +1,7 @@
 //! Turns node events into stand-ins for the requests that they blocked, which the same rules then judge.
 
-use raftlens_analysis::internal::attribution::raft::attribution::{Attribution, Share};
-use raftlens_analysis::internal::attribution::raft::facts::Facts;
-use raftlens_analysis::internal::attribution::raft::logged::{EVENT, Logged};
-use raftlens_analysis::internal::results::evidence::{Evidence, NodeName};
-use raftlens_analysis::internal::results::stores::HASHICORP;
+use raftlens_analysis::internal::attribution::{Attribution, EVENT, Facts, Logged, Share};
+use raftlens_analysis::internal::results::{Evidence, HASHICORP, NodeName};
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::{NodeEvent, TraceId, WaitState};
 

@@ -1,12 +1,9 @@
 //! Explains a request to the Kubernetes API server by its longest step and, if that was a wait for
 //! etcd, by etcd's logs.
 
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::logged::Logged;
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::evidence::Evidence;
-use raftlens_analysis::internal::results::logs::Diagnosis;
-use raftlens_analysis::internal::results::stores::KUBERNETES;
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::attribution::{Attribution, Logged};
+use raftlens_analysis::internal::results::{Diagnosis, Evidence, KUBERNETES};
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::{NodeEvent, WaitState};
 

@@ -2,12 +2,9 @@
 
 use std::sync::Arc;
 
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::logged::Logged;
-use raftlens_analysis::internal::results::confidence::Confidence;
-use raftlens_analysis::internal::results::logs::Diagnosis;
-use raftlens_analysis::internal::results::measured::MeasuredIncident;
-use raftlens_analysis::internal::results::stores::{ETCD, PD};
+use raftlens_analysis::Confidence;
+use raftlens_analysis::internal::attribution::{Attribution, Logged};
+use raftlens_analysis::internal::results::{Diagnosis, ETCD, MeasuredIncident, PD};
 use raftlens_analysis::internal::stats::periods::length;
 
 use super::cluster::Logs;

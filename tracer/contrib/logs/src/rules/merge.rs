@@ -6,13 +6,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use raftlens_analysis::internal::detect::totals::Totals;
+use raftlens_analysis::internal::detect::Totals;
 use raftlens_analysis::internal::extensions::LoggedFindings;
-use raftlens_analysis::internal::results::finding::{Details, Finding};
-use raftlens_analysis::internal::results::logs::{Diagnosis, LogFinding, LogReport};
-use raftlens_analysis::internal::results::measured::{MeasuredIncident, Recency, is_near};
-use raftlens_analysis::internal::results::stores::ETCD;
+use raftlens_analysis::internal::results::{
+    Diagnosis, ETCD, LogFinding, LogReport, MeasuredIncident, Recency, is_near,
+};
 use raftlens_analysis::internal::stats::periods::Period;
+use raftlens_analysis::{Details, Finding};
 use raftlens_metrics::rules as metrics;
 
 use crate::rules as logs;

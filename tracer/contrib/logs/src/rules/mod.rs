@@ -55,12 +55,9 @@ pub(crate) mod tables;
 mod trial;
 pub(crate) mod verdict;
 
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::logged::{EVENT, Logged};
-use raftlens_analysis::internal::requests::explanation::Explanation;
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::logs::Diagnosis;
-use raftlens_analysis::internal::results::stores::{ETCD, HASHICORP};
+use raftlens_analysis::internal::attribution::{Attribution, EVENT, Logged};
+use raftlens_analysis::internal::results::{Diagnosis, ETCD, HASHICORP};
+use raftlens_analysis::{Cause, Explanation};
 
 use crate::rules::attribution::is_api_server;
 use crate::rules::cluster::Logs;

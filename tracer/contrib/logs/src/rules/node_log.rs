@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use raftlens_analysis::internal::results::evidence::{Evidence, NodeName};
-use raftlens_analysis::internal::results::logs::Diagnosis;
-use raftlens_analysis::internal::results::stores::{HASHICORP, LIBRARIES};
+use raftlens_analysis::internal::results::{Diagnosis, Evidence, HASHICORP, LIBRARIES, NodeName};
 use raftlens_model::{ArcStr, NodeEvent};
 
 use super::events::{Event, Events, Window};

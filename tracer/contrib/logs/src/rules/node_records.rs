@@ -3,8 +3,8 @@
 //! A `TraceSet` and an export hold these encoded as spans (see [`readers`](crate::readers)). This is the only
 //! decoder of that encoding, and runs before the spans of requests enter the analysis.
 
-use raftlens_analysis::internal::results::evidence::{NodeName, resource_text};
-use raftlens_formats::internal::format::node_spans::{EVENT, MEMBER, TOOK};
+use raftlens_analysis::internal::results::{NodeName, resource_text};
+use raftlens_formats::internal::format::{EVENT, MEMBER, TOOK};
 use raftlens_metrics::readers::{PANEL, SERIES, TargetSeries};
 use raftlens_metrics::rules::join::Scraped;
 use raftlens_metrics::rules::snapshots::Snapshots;

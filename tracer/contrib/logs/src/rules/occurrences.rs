@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use raftlens_analysis::internal::results::logs::Occurrence;
+use raftlens_analysis::internal::results::Occurrence;
 
 use super::cluster::Logs;
 use super::tables::{self, next_step_of};

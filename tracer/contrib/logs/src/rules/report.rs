@@ -3,15 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::confidence::Confidence;
-use raftlens_analysis::internal::results::dates::DateStyle;
-use raftlens_analysis::internal::results::evidence::Evidence;
-use raftlens_analysis::internal::results::log_facts::dated_hull;
-use raftlens_analysis::internal::results::logs::{
-    Diagnosis, DigestTotals, LogFinding, LogReport, RecordKind, WarningGroup,
+use raftlens_analysis::internal::results::{
+    DateStyle, Diagnosis, DigestTotals, Evidence, HASHICORP, LogFinding, LogReport, RecordKind,
+    WarningGroup, dated_hull,
 };
-use raftlens_analysis::internal::results::stores::HASHICORP;
+use raftlens_analysis::{Cause, Confidence};
 use raftlens_model::ArcStr;
 use raftlens_model::sketch::Sketch;
 

@@ -2,17 +2,12 @@
 
 use std::mem;
 
-use raftlens_analysis::internal::analysis::options::Retain;
-use raftlens_analysis::internal::analysis::rounds::{Round, Rounds, is_selected, top};
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::detect::raft::surroundings::SpanContext;
-use raftlens_analysis::internal::detect::store::judge::{Pending, ReadJudge};
-use raftlens_analysis::internal::prepare::window::linked_traces::LinkedTracePart;
-use raftlens_analysis::internal::requests::request::Request;
-use raftlens_analysis::internal::results::budget::Population;
-use raftlens_analysis::internal::results::evidence::NodeName;
-use raftlens_analysis::internal::results::place::Place;
-use raftlens_analysis::internal::results::stores::ETCD;
+use raftlens_analysis::internal::analysis::{Round, Rounds, is_selected, top};
+use raftlens_analysis::internal::attribution::Attribution;
+use raftlens_analysis::internal::detect::{Pending, ReadJudge, SpanContext};
+use raftlens_analysis::internal::prepare::LinkedTracePart;
+use raftlens_analysis::internal::results::{ETCD, NodeName};
+use raftlens_analysis::{Place, Population, Request, Retain};
 use raftlens_model::SpanId;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::stored_verdicts::Verdicts;

@@ -1,7 +1,7 @@
 //! Tells routine work from an incident: a start, an orderly shutdown, or a leader that PD moved.
 
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::stores::{PD, TIKV};
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::results::{PD, TIKV};
 use raftlens_model::NodeEvent;
 
 use super::cluster::Logs;

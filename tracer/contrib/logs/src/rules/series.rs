@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use raftlens_analysis::internal::results::logs::ReadBranch;
-use raftlens_analysis::internal::results::measured::{MeasuredCluster, MeasuredIncident};
+use raftlens_analysis::internal::results::{MeasuredCluster, MeasuredIncident, ReadBranch};
 use raftlens_analysis::internal::stats::periods::Period;
 use raftlens_metrics::rules as metrics;
 use raftlens_metrics::rules::join;

@@ -4,16 +4,13 @@
 mod nearby;
 mod read_path;
 
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::logged::{Logged, LoggedWait, LoggedWaits};
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::evidence::Evidence;
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::attribution::{Attribution, Logged, LoggedWait, LoggedWaits};
 use raftlens_analysis::internal::results::figures::count;
-use raftlens_analysis::internal::results::logs::Diagnosis;
-use raftlens_analysis::internal::results::statement::step_label;
+use raftlens_analysis::internal::results::{Diagnosis, Evidence, step_label};
 use raftlens_model::NodeEvent;
-use raftlens_model::internal::StoreStep;
 use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::store_step::StoreStep;
 
 use super::cluster::Logs;
 use super::event_findings::region_name;

@@ -3,15 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::logged::{EVENT, Logged};
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::log_facts::dated_hull;
-use raftlens_analysis::internal::results::logs::{
-    Diagnosis, DigestTotals, Example, RecordKind, SlowestRequest,
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::attribution::{Attribution, EVENT, Logged};
+use raftlens_analysis::internal::results::{
+    Diagnosis, DigestTotals, Example, RecordKind, SlowestRequest, TIDB, dated_hull,
 };
-use raftlens_analysis::internal::results::stores::TIDB;
-use raftlens_analysis::internal::stats::bursts::Bursts;
+use raftlens_analysis::internal::stats::Bursts;
 use raftlens_analysis::internal::stats::periods::Period;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::redact::Redaction;

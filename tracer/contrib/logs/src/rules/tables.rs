@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::logs::Diagnosis;
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::results::Diagnosis;
 use serde::Deserialize;
 
 use super::evidence_kind::EvidenceKind;

@@ -12,9 +12,9 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_analysis::internal::attribution::raft::logged::Logged;
+use raftlens_analysis::internal::attribution::Logged;
 use raftlens_analysis::internal::detect::causality::{self, Roles};
-use raftlens_analysis::internal::results::causality::{Outcome, Outcomes, Rejected};
+use raftlens_analysis::internal::results::{Outcome, Outcomes, Rejected};
 use raftlens_analysis::internal::stats::periods::{self, Period, touching, widened};
 use raftlens_model::{ArcStr, NodeEvent};
 

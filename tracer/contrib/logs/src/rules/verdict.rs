@@ -12,12 +12,9 @@ mod work;
 
 use std::cell::RefCell;
 
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::logged::{EVENT, Logged};
-use raftlens_analysis::internal::results::causality::Rejected;
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::evidence::Evidence;
-use raftlens_analysis::internal::results::logs::Diagnosis;
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::attribution::{Attribution, EVENT, Logged};
+use raftlens_analysis::internal::results::{Diagnosis, Evidence, Rejected};
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::{NodeEvent, WaitState};
 

@@ -7,9 +7,9 @@ use std::ops::Range;
 
 use expect_test::{Expect, expect};
 use raftlens_analysis::Options;
-use raftlens_analysis::internal::analysis::pipeline::Pipeline;
-use raftlens_analysis::internal::detect::totals::Totals;
-use raftlens_analysis::internal::results::logs::LogReport;
+use raftlens_analysis::internal::analysis::Pipeline;
+use raftlens_analysis::internal::detect::Totals;
+use raftlens_analysis::internal::results::LogReport;
 use raftlens_formats::internal::format;
 use raftlens_logs::readers::{Deduplicator, moment_ns, name_file};
 use raftlens_logs::rules::cluster::Logs;

@@ -9,9 +9,9 @@ use std::ops::Range;
 use std::path::Path;
 
 use expect_test::expect;
-use raftlens_analysis::internal::analysis::pipeline::Pipeline;
-use raftlens_analysis::internal::detect::totals::Totals;
-use raftlens_analysis::internal::results::logs::DiagnosisKind;
+use raftlens_analysis::internal::analysis::Pipeline;
+use raftlens_analysis::internal::detect::Totals;
+use raftlens_analysis::internal::results::DiagnosisKind;
 use raftlens_analysis::{Cause, Options};
 use raftlens_formats::internal::format;
 use raftlens_logs::readers::name_file;

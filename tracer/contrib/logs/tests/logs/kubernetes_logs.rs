@@ -4,8 +4,8 @@
 
 use expect_test::expect;
 use raftlens_analysis::Options;
-use raftlens_analysis::internal::analysis::pipeline::Pipeline;
-use raftlens_analysis::internal::detect::totals::Totals;
+use raftlens_analysis::internal::analysis::Pipeline;
+use raftlens_analysis::internal::detect::Totals;
 use raftlens_formats::internal::format;
 
 /// A log, its top cause, and the text that the finding must contain.

@@ -2,7 +2,7 @@
 //!
 //! The inputs were written for this test, after the sources of etcd, TiKV, PD and client-go.
 
-use raftlens_analysis::internal::results::logs::LogReport;
+use raftlens_analysis::internal::results::LogReport;
 use raftlens_formats::internal::format;
 use raftlens_logs::readers::strip_details;
 use raftlens_logs::rules::cluster::Logs;

@@ -7,9 +7,9 @@ use std::fs;
 use std::path::Path;
 
 use raftlens_analysis::Options;
-use raftlens_analysis::internal::analysis::pipeline::Pipeline;
-use raftlens_analysis::internal::detect::totals::Totals;
-use raftlens_analysis::internal::show::text::causes::NOT_LOGGED;
+use raftlens_analysis::internal::analysis::Pipeline;
+use raftlens_analysis::internal::detect::Totals;
+use raftlens_analysis::internal::show::causes::NOT_LOGGED;
 use raftlens_formats::internal::format;
 use raftlens_logs::readers::name_file;
 use raftlens_logs::rules::cluster::Logs;

@@ -7,9 +7,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use raftlens_analysis::Options;
-use raftlens_analysis::internal::analysis::pipeline::Pipeline;
-use raftlens_analysis::internal::detect::store::read_totals::JudgedRead;
-use raftlens_analysis::internal::detect::totals::Totals;
+use raftlens_analysis::internal::analysis::Pipeline;
+use raftlens_analysis::internal::detect::{JudgedRead, Totals};
 use raftlens_formats::internal::format;
 use raftlens_logs::readers::name_file;
 use raftlens_logs::rules::cluster::Logs;

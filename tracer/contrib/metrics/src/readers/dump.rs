@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use raftlens_formats::internal::format::node_spans::{
-    EVENT, INSTANCE, KUBERNETES, id_of, resource, text,
-};
+use raftlens_formats::internal::format::{EVENT, INSTANCE, KUBERNETES, id_of, resource, text};
 use raftlens_model::{NodeEvent, Span, SpanId, SpanKind, TraceId, TraceSet};
 
 use super::labels::Target;
@@ -181,7 +179,7 @@ fn order_of(bound: &str) -> u64 {
 mod tests {
     use super::*;
     use crate::readers::{Samples, is_dump};
-    use raftlens_formats::internal::format::node_spans::MEMBER;
+    use raftlens_formats::internal::format::MEMBER;
 
     const DUMP: &str = r#"# HELP etcd_disk_wal_fsync_duration_seconds The latency distributions of fsync called by WAL.
 # TYPE etcd_disk_wal_fsync_duration_seconds histogram

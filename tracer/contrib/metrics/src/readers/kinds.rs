@@ -1,9 +1,8 @@
 //! The kinds of input that are saved metrics. Dumps are read by the reader of logs.
 
+use raftlens_formats::Format;
 use raftlens_formats::internal::extensions::{Feature, Registration};
-use raftlens_formats::internal::format::detect::Kind;
-use raftlens_formats::internal::format::extension::Extension;
-use raftlens_formats::internal::format::file_format::Format;
+use raftlens_formats::internal::format::{Extension, Kind};
 
 use super::panel_table::is_panel;
 use super::saved::SavedMetrics;

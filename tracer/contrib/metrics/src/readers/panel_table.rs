@@ -1,9 +1,7 @@
 //! Finds the table in the CSV export of a Grafana panel, also after a spreadsheet has saved it again.
 
 use raftlens_formats::internal::delimited;
-use raftlens_formats::internal::format::log_source::SkipCounts;
-use raftlens_formats::internal::format::notice_collector::Notices;
-use raftlens_formats::internal::format::time::dates::date;
+use raftlens_formats::internal::format::{Notices, SkipCounts, date};
 use raftlens_vendors::generic::ColumnFormats;
 
 use crate::readers::{Row, Samples, is_value};

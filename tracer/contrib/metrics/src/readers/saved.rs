@@ -1,9 +1,6 @@
 //! Reads saved metrics that are not lines of text: a result of Prometheus, or a panel of Grafana.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::log_source::SkipCounts;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::reader::Reader;
+use raftlens_formats::internal::format::{Builder, Chunk, Reader, SkipCounts};
 use raftlens_model::TraceSet;
 use raftlens_model::internal::fault::{Fault, Parsed};
 

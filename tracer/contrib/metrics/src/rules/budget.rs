@@ -7,8 +7,7 @@
 use std::collections::BTreeSet;
 
 use raftlens_analysis::internal::detect::causality;
-use raftlens_analysis::internal::results::causality::Outcome;
-use raftlens_analysis::internal::results::read_budget::{ReadBudget, ReadStage, StageTime};
+use raftlens_analysis::internal::results::{Outcome, ReadBudget, ReadStage, StageTime};
 
 use super::compare::Comparison;
 use super::curve::{Sum, total};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_analysis::internal::results::place::Place;
+use raftlens_analysis::Place;
 
 use super::compare::{Compared, Comparison};
 use super::member::Member;

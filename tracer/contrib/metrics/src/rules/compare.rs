@@ -2,7 +2,7 @@
 
 use std::{ptr, slice};
 
-use raftlens_analysis::internal::results::changes::Unit;
+use raftlens_analysis::Unit;
 use raftlens_analysis::internal::stats::periods::{self, Period, hull, length, overlap};
 
 use super::curve::{Curve, Curves, Interval, Sum, median_length, total};

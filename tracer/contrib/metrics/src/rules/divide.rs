@@ -7,9 +7,8 @@
 use std::collections::BTreeSet;
 use std::slice;
 
-use raftlens_analysis::internal::results::causality::{Outcome, Rejected};
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::measured::MeasuredIncident;
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::results::{MeasuredIncident, Outcome, Rejected};
 use raftlens_analysis::internal::stats::periods::{self, Period, length};
 
 use super::causes::{self, Candidate};

@@ -2,7 +2,7 @@
 
 use std::{ptr, slice};
 
-use raftlens_analysis::internal::results::measured::MeasuredMember;
+use raftlens_analysis::internal::results::MeasuredMember;
 use raftlens_analysis::internal::stats::periods::{Period, overlap};
 
 use super::curve::{Curve, Curves};

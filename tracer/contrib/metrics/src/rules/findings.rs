@@ -3,10 +3,8 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use raftlens_analysis::internal::results::finding::{
-    Basis, Details, Finding, ReasonKind, StoreDetails,
-};
-use raftlens_analysis::internal::results::measured::{MeasuredCluster, MeasuredIncident};
+use raftlens_analysis::internal::results::{MeasuredCluster, MeasuredIncident};
+use raftlens_analysis::{Basis, Details, Finding, ReasonKind, StoreDetails};
 
 /// Returns the findings, the most urgent first. Each tells its most urgent incident.
 pub fn findings(clusters: &[MeasuredCluster]) -> Vec<Finding> {

@@ -3,18 +3,13 @@
 use std::collections::BTreeSet;
 use std::{ptr, slice};
 
-use raftlens_analysis::internal::results::causality::Rejected;
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::changes::{Change, Unit};
-use raftlens_analysis::internal::results::confidence::Confidence;
-use raftlens_analysis::internal::results::evidence::Evidence;
-use raftlens_analysis::internal::results::figures::duration;
-use raftlens_analysis::internal::results::measured::{MeasuredIncident, Recency};
-use raftlens_analysis::internal::results::place::Place;
+use raftlens_analysis::internal::results::{Evidence, MeasuredIncident, Recency, Rejected};
 use raftlens_analysis::internal::stats::periods::{
     Period, hull, intersection, length, overlap, widened,
 };
+use raftlens_analysis::{Cause, Change, Confidence, Place, Unit};
 use raftlens_model::ArcStr;
+use raftlens_model::internal::duration::write_duration as duration;
 
 use super::causes::Candidate;
 use super::compare::{Compared, Comparison};

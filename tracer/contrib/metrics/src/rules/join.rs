@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_analysis::internal::results::stores::{ETCD, PD};
+use raftlens_analysis::internal::results::{ETCD, PD};
 use raftlens_analysis::internal::stats::periods::{Period, hull, intersection};
 use raftlens_model::ArcStr;
 

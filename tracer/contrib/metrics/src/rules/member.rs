@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_analysis::internal::results::evidence::NodeName;
+use raftlens_analysis::internal::results::NodeName;
 use raftlens_analysis::internal::stats::periods::{Period, hull, intersection, overlap};
 use raftlens_model::ArcStr;
 

@@ -48,16 +48,18 @@ mod trial;
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::results::figures::{count, dated_time_range, time_of_day};
+use raftlens_analysis::internal::results::{MeasuredCluster, MeasuredIncident, Recency};
+use raftlens_analysis::internal::stats::periods::{Period, overlap};
+
 use compare::Comparison;
 use curve::Curves;
 use episodes::Episode;
-pub use findings::findings;
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::figures::{count, dated_time_range, time_of_day};
-use raftlens_analysis::internal::results::measured::{MeasuredCluster, MeasuredIncident, Recency};
-use raftlens_analysis::internal::stats::periods::{Period, overlap};
-
 use member::Cluster;
+
+pub use findings::findings;
+
 pub use read_branches::read_branches;
 pub use signals::{advice, store_of_panel};
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::{ptr, slice};
 
-use raftlens_analysis::internal::results::changes::Unit;
-use raftlens_analysis::internal::results::measured::{MemberCurve, MemberEvents, Plot, SignalPlot};
+use raftlens_analysis::Unit;
+use raftlens_analysis::internal::results::{MemberCurve, MemberEvents, Plot, SignalPlot};
 use raftlens_analysis::internal::stats::periods::{Period, hull, intersection, length, widened};
 
 use super::compare::{Compared, Comparison};

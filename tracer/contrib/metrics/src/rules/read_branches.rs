@@ -3,7 +3,7 @@
 
 use std::cmp::Reverse;
 
-use raftlens_analysis::internal::results::logs::ReadBranch;
+use raftlens_analysis::internal::results::ReadBranch;
 use raftlens_analysis::internal::stats::periods::{Period, overlap};
 
 use super::member::{Cluster, Member};

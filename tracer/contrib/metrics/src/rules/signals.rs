@@ -3,11 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use raftlens_analysis::internal::results::causality::CauseTest;
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::changes::Unit;
-use raftlens_analysis::internal::results::read_budget::ReadStage;
-use raftlens_analysis::internal::results::stores::{ETCD, PD};
+use raftlens_analysis::internal::results::{CauseTest, ETCD, PD, ReadStage};
+use raftlens_analysis::{Cause, Unit};
 use serde::Deserialize;
 
 const TABLES: [&str; 5] = [

@@ -3,12 +3,13 @@
 use std::slice;
 use std::sync::Arc;
 
-use raftlens_analysis::internal::results::changes::Unit;
-use raftlens_analysis::internal::results::figures::{duration, time_of_day};
-use raftlens_analysis::internal::results::measured::{
+use raftlens_analysis::Unit;
+use raftlens_analysis::internal::results::figures::time_of_day;
+use raftlens_analysis::internal::results::{
     Latency, LatencyChange, MeasuredCluster, MeasuredIncident,
 };
 use raftlens_analysis::internal::stats::periods::{self, Period, intersection, overlap};
+use raftlens_model::internal::duration::write_duration as duration;
 
 use super::compare::Comparison;
 use super::curve::{Curve, Curves, Interval, median_length, total};

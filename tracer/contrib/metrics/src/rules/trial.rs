@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::slice;
 
+use raftlens_analysis::Unit;
 use raftlens_analysis::internal::detect::causality::{self, Roles};
-use raftlens_analysis::internal::results::causality::{CauseTest, Outcome, Outcomes};
-use raftlens_analysis::internal::results::changes::Unit;
+use raftlens_analysis::internal::results::{CauseTest, Outcome, Outcomes};
 use raftlens_analysis::internal::stats::periods::{self, Period, intersection, length, widened};
 
 use super::budget;

@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use raftlens_analysis::internal::results::causality::CauseTest;
+use raftlens_analysis::internal::results::CauseTest;
+use raftlens_analysis::internal::show::Text;
 use raftlens_analysis::internal::show::document::{Document, DocumentOptions, PIPE_WIDTH, Style};
-use raftlens_analysis::internal::show::text::Text;
 use raftlens_analysis::{Analysis, Confidence, Moment, Options};
 use raftlens_test_support::etcd_metrics::{Event, Fault, Recording, START_S};
 

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::ops::Range;
 
 use expect_test::expect;
-use raftlens_analysis::internal::show::incident::IncidentList;
+use raftlens_analysis::internal::show::IncidentList;
 use raftlens_analysis::{Analysis, Moment, Options};
 use raftlens_test_support::etcd_metrics::{Event, Fault, Recording, START_S};
 use raftlens_test_support::snapshot::lines_with;

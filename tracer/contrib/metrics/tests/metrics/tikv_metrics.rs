@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use raftlens_analysis::Analysis;
-use raftlens_analysis::internal::analysis::figures::ReadStage;
+use raftlens_analysis::internal::results::ReadStage;
 use raftlens_test_support::etcd_metrics::START_S;
 use raftlens_test_support::tikv_metrics::{FAULTY, HEALTHY, Store, recording};
 

@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_analysis::internal::prepare::attributes::NONE;
-use raftlens_analysis::internal::results::confidence::Confidence;
-use raftlens_analysis::internal::results::finding::{ComponentPart, Pattern};
-use raftlens_analysis::internal::stats::significance::Distribution;
+use raftlens_analysis::internal::prepare::NONE;
+use raftlens_analysis::internal::stats::Distribution;
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::{ComponentPart, Confidence, Pattern};
 
 use super::candidate::{Basis, Candidate, Context, Suspects};
 use super::effect::{Claim, Rate};

@@ -1,8 +1,8 @@
 //! A candidate finding, and the checks of size and novelty that all kinds of candidate share.
 
-use raftlens_analysis::internal::results::confidence::Confidence;
-use raftlens_analysis::internal::results::finding::{Pattern, Window};
+use raftlens_analysis::internal::results::Window;
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::{Confidence, Pattern};
 
 use super::effect::{Claim, Effect, Rate};
 use super::missing_calls::MissingCall;

@@ -6,10 +6,9 @@
 //! times above some quantile of the target, which is more sensitive to small groups and to tails.
 //! The calls of one request are correlated, so tests count requests, not calls.
 
-use raftlens_analysis::internal::results::finding::FindingLatency;
-use raftlens_analysis::internal::stats::significance::{
-    Counts, Distribution, ln_normal_tail, z_score,
-};
+use raftlens_analysis::Counts;
+use raftlens_analysis::internal::results::FindingLatency;
+use raftlens_analysis::internal::stats::{Distribution, ln_normal_tail, z_score};
 use raftlens_analysis::internal::tuning::TUNING;
 
 use crate::extract::series::{ComponentKey, Observation, log_ratio, stratum_quantiles};

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_analysis::internal::results::confidence::Confidence;
-use raftlens_analysis::internal::results::finding::{ComponentPart, Window};
+use raftlens_analysis::internal::results::Window;
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::{ComponentPart, Confidence};
 
 use super::candidate::{Basis, Candidate, Context, Suspects};
 use super::effect::Rate;

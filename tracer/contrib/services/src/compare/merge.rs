@@ -8,9 +8,9 @@
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::internal::results::confidence::Confidence;
-use raftlens_analysis::internal::results::finding::{ComponentPart, Pattern, Window};
+use raftlens_analysis::internal::results::Window;
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::{ComponentPart, Confidence, Pattern};
 
 use super::candidate::{Basis, Candidate, Context};
 use super::effect::{Claim, Effect};

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_analysis::internal::results::confidence::Confidence;
+use raftlens_analysis::Confidence;
 use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_model::SpanKind;
 

@@ -23,7 +23,7 @@ mod slower_service;
 pub(super) mod subsets;
 
 use raftlens_analysis::internal::tuning::TUNING;
-use raftlens_formats::internal::threads::Threads;
+use raftlens_formats::Threads;
 
 use super::extract::series::Series;
 use candidate::{Candidate, Context};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_analysis::internal::results::tables::NewError;
+use raftlens_analysis::internal::results::figures::NewError;
 
 use crate::extract::dataset::Dataset;
 use crate::extract::row::Row;

@@ -6,11 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_analysis::internal::prepare::attributes::NONE;
-use raftlens_analysis::internal::results::confidence::Confidence;
-use raftlens_analysis::internal::results::finding::Pattern;
-use raftlens_analysis::internal::stats::significance::Distribution;
+use raftlens_analysis::internal::prepare::NONE;
+use raftlens_analysis::internal::stats::Distribution;
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::{Confidence, Pattern};
 use raftlens_model::SpanKind;
 
 use super::candidate::{Basis, Candidate, Context};

@@ -5,9 +5,9 @@
 
 use std::borrow::Cow;
 
-use raftlens_analysis::internal::results::finding::Window;
+use raftlens_analysis::internal::results::Window;
 use raftlens_analysis::internal::tuning::TUNING;
-use raftlens_formats::internal::threads::Threads;
+use raftlens_formats::Threads;
 
 use super::candidate::{Basis, Candidate, Context};
 use super::effect::{Effect, compare};

@@ -7,11 +7,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_analysis::internal::prepare::attributes::NONE;
-use raftlens_analysis::internal::results::confidence::Confidence;
-use raftlens_analysis::internal::results::finding::ComponentPart;
-use raftlens_analysis::internal::stats::significance::{Distribution, ln_normal_tail};
+use raftlens_analysis::internal::prepare::NONE;
+use raftlens_analysis::internal::stats::{Distribution, ln_normal_tail};
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::{ComponentPart, Confidence};
 
 use super::candidate::{Basis, Candidate, Context, Suspects};
 use super::effect::{Effect, compare};

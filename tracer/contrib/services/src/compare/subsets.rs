@@ -8,10 +8,10 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_analysis::internal::results::confidence::Confidence;
-use raftlens_analysis::internal::results::finding::{Test, Window};
+use raftlens_analysis::internal::results::Window;
 use raftlens_analysis::internal::tuning::TUNING;
-use raftlens_formats::internal::threads::Threads;
+use raftlens_analysis::{Confidence, Test};
+use raftlens_formats::Threads;
 
 use super::candidate::{Basis, Candidate, Context};
 use super::effect::{Claim, Effect, Rate, compare};

@@ -7,7 +7,7 @@
 
 use std::ops::Range;
 
-use raftlens_analysis::internal::stats::significance::ln_binomial_tail;
+use raftlens_analysis::internal::stats::ln_binomial_tail;
 use raftlens_analysis::internal::tuning::TUNING;
 
 /// A backlog is accepted within 1/N of the pause that caused it.

@@ -5,11 +5,10 @@
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
-use raftlens_analysis::internal::prepare::attributes::AttributeIds;
-use raftlens_analysis::internal::prepare::called_systems::CalledSystem;
-use raftlens_analysis::internal::results::finding::Pattern;
-use raftlens_analysis::internal::stats::significance::ln_binomial_tail;
+use raftlens_analysis::Pattern;
+use raftlens_analysis::internal::attribution::PathBreakdown;
+use raftlens_analysis::internal::prepare::{AttributeIds, CalledSystem};
+use raftlens_analysis::internal::stats::ln_binomial_tail;
 use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::{SpanKind, TraceId};

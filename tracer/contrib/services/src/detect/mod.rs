@@ -20,7 +20,7 @@ mod siblings;
 pub(super) mod stalls;
 pub(super) mod waits;
 
-use raftlens_analysis::internal::results::finding::Pattern;
+use raftlens_analysis::Pattern;
 
 use super::extract::row::{Label, Row};
 

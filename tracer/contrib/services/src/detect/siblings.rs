@@ -1,6 +1,6 @@
 //! Detects patterns among the children of one span: N+1, retries and stragglers.
 
-use raftlens_analysis::internal::results::finding::Pattern;
+use raftlens_analysis::Pattern;
 use raftlens_analysis::internal::stats::periods::ends_before;
 use raftlens_analysis::internal::tuning::TUNING;
 

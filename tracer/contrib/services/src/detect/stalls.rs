@@ -7,12 +7,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::internal::attribution::critical_path::StepKind;
-use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
-use raftlens_analysis::internal::prepare::attributes::{AttributeIds, ResourceIds};
-use raftlens_analysis::internal::prepare::called_systems::CalledSystem;
-use raftlens_analysis::internal::prepare::names::service_of;
-use raftlens_analysis::internal::results::finding::Pattern;
+use raftlens_analysis::Pattern;
+use raftlens_analysis::internal::attribution::{PathBreakdown, StepKind};
+use raftlens_analysis::internal::prepare::{AttributeIds, CalledSystem, ResourceIds, service_of};
 use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::{SpanKind, TraceId};

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use raftlens_analysis::internal::results::finding::{ComponentPart, Pattern};
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::{ComponentPart, Pattern};
 use raftlens_model::SpanKind;
 
 use super::Detector;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_analysis::internal::detect::paths::workload::OperationName;
+use raftlens_analysis::internal::detect::OperationName;
 
 /// Maximum number of durations: 16 MiB. Beyond it, the count is estimated from the sample.
 const MAX_REQUESTS: usize = 1 << 21;

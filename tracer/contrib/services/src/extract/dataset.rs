@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use raftlens_analysis::internal::detect::paths::workload::OperationName;
-use raftlens_analysis::internal::prepare::attributes::{AttributeIds, FAILURE, NONE, WARNING};
-use raftlens_analysis::internal::results::finding::{Component, ComponentPart};
+use raftlens_analysis::internal::detect::OperationName;
+use raftlens_analysis::internal::prepare::{AttributeIds, FAILURE, NONE, WARNING};
+use raftlens_analysis::{Component, ComponentPart};
 use raftlens_model::ArcStr;
 
 use super::row::{Call, Detail, Row};

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_analysis::internal::prepare::attributes::{AttributeValue, NONE};
+use raftlens_analysis::internal::prepare::{AttributeValue, NONE};
 use raftlens_analysis::internal::tuning::TUNING;
 
 use super::dataset::Dataset;

@@ -4,12 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
-use raftlens_analysis::internal::attribution::path_breakdown::queues::{QueueWait, late_start_ns};
-use raftlens_analysis::internal::prepare::attributes::{NONE, ResourceIds};
-use raftlens_analysis::internal::results::finding::{ComponentPart, Pattern};
+use raftlens_analysis::internal::attribution::{PathBreakdown, QueueWait, late_start_ns};
+use raftlens_analysis::internal::prepare::{NONE, ResourceIds};
 use raftlens_analysis::internal::stats::periods::overlap;
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::{ComponentPart, Pattern};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::{Gap, SpanSet, SpanView};
 use raftlens_model::{SpanKind, TraceId};

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::internal::prepare::attributes::NONE;
-use raftlens_analysis::internal::results::finding::ComponentPart;
-use raftlens_analysis::internal::stats::significance::Distribution;
+use raftlens_analysis::ComponentPart;
+use raftlens_analysis::internal::prepare::NONE;
+use raftlens_analysis::internal::stats::Distribution;
 use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_model::SpanKind;
 

@@ -5,9 +5,8 @@
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::internal::detect::paths::workload::OperationName;
-use raftlens_analysis::internal::prepare::attributes::AttributeIds;
-use raftlens_analysis::internal::prepare::called_systems::backend_of;
+use raftlens_analysis::internal::detect::OperationName;
+use raftlens_analysis::internal::prepare::{AttributeIds, backend_of};
 use raftlens_model::SpanKind;
 
 use super::row::{Call, Row};

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::internal::prepare::attributes::{AttributeIds, FAILURE, NONE, WARNING};
+use raftlens_analysis::internal::prepare::{AttributeIds, FAILURE, NONE, WARNING};
 
 use super::row::{Call, Row};
 use super::series::ComponentKey;

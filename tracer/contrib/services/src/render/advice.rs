@@ -1,6 +1,6 @@
 //! The advice for findings on services that are not a pattern. `patterns.rs` has that for patterns.
 
-use raftlens_analysis::internal::results::label::FindingLabel;
+use raftlens_analysis::internal::results::FindingLabel;
 
 use super::patterns::{Callee, pattern_help};
 

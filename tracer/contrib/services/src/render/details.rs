@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_analysis::internal::prepare::attributes::NONE;
-use raftlens_analysis::internal::results::finding::{ComponentPart, Pattern, ReasonKind};
+use raftlens_analysis::internal::prepare::NONE;
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::{ComponentPart, Pattern, ReasonKind};
 use raftlens_model::TraceId;
 
 use crate::compare::candidate::{Basis, Candidate, Context};

@@ -7,11 +7,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_analysis::internal::results::cause_table::{CauseRow, LargestStep};
 use raftlens_analysis::internal::results::figures::apportion;
-use raftlens_analysis::internal::results::finding::{
-    ComponentPart, FindingLatency, Pattern, ShareOf,
-};
+use raftlens_analysis::internal::results::{FindingLatency, LargestStep};
+use raftlens_analysis::{CauseRow, ComponentPart, Pattern, ShareOf};
 
 use super::{Draft, affected_rows};
 use crate::compare::candidate::{Basis, Candidate, Context};

@@ -9,16 +9,14 @@ pub(super) mod text;
 use std::borrow::Cow;
 use std::ops::Range;
 
-use raftlens_analysis::internal::prepare::attributes::NONE;
-use raftlens_analysis::internal::results::confidence::Confidence;
-use raftlens_analysis::internal::results::finding::{
-    ChangedPart, Component, ComponentPart, Details as FindingDetails, Finding, FindingLatency,
-    FindingTable, Impact, Novelty, Pattern, ServiceDetails, ShareOf,
-};
-use raftlens_analysis::internal::results::place::Place;
-use raftlens_analysis::internal::stats::bursts::Bursts;
-use raftlens_analysis::internal::stats::significance::Counts;
+use raftlens_analysis::internal::prepare::NONE;
+use raftlens_analysis::internal::results::{ChangedPart, FindingLatency, FindingTable};
+use raftlens_analysis::internal::stats::Bursts;
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::{
+    Component, ComponentPart, Confidence, Counts, Details as FindingDetails, Finding, Impact,
+    Novelty, Pattern, Place, ServiceDetails, ShareOf,
+};
 
 use super::compare::candidate::{Basis, Candidate, Context};
 use super::compare::effect::{Effect, latency};

@@ -1,6 +1,6 @@
 //! The wording of patterns, shared by findings and by the explanation of one request.
 
-use raftlens_analysis::internal::results::finding::{Component, Pattern};
+use raftlens_analysis::{Component, Pattern};
 use raftlens_model::internal::duration::write_duration;
 
 use crate::extract::row::{Detail, Label};

@@ -5,11 +5,11 @@ mod evidence;
 use std::collections::BTreeSet;
 
 use raftlens_analysis::internal::results::figures::{count, dated_time_range};
-use raftlens_analysis::internal::results::finding::{
-    ComponentPart, Details as FindingDetails, Finding, Pattern, Predicate, ReasonKind, Test, Window,
-};
-use raftlens_analysis::internal::results::label::FindingLabel;
+use raftlens_analysis::internal::results::{FindingLabel, Window};
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::{
+    ComponentPart, Details as FindingDetails, Finding, Pattern, Predicate, ReasonKind, Test,
+};
 use raftlens_model::internal::duration::write_duration;
 
 use super::advice;

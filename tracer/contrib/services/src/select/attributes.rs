@@ -5,9 +5,9 @@
 //! reference group consists of the peers, which have the same key with another value, so that an
 //! attribute is not blamed merely for marking an expensive kind of call.
 
-use raftlens_analysis::internal::prepare::attributes::lower_bound;
-use raftlens_analysis::internal::results::finding::{Predicate, Test};
+use raftlens_analysis::internal::prepare::lower_bound;
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::{Predicate, Test};
 
 use crate::extract::dataset::Dataset;
 use crate::extract::features::{Feature, Features};

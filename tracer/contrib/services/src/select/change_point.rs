@@ -5,8 +5,8 @@
 //! the largest standardised difference between the mean score inside and outside. A coarse grid is
 //! searched first, and then each end exactly.
 
-use raftlens_analysis::internal::results::finding::Window;
-use raftlens_analysis::internal::stats::significance::ln_normal_tail;
+use raftlens_analysis::internal::results::Window;
+use raftlens_analysis::internal::stats::ln_normal_tail;
 use raftlens_analysis::internal::tuning::TUNING;
 
 use crate::extract::dataset::Dataset;

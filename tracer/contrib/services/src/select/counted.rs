@@ -3,7 +3,7 @@
 //! A log-normal distribution is fitted to the lower half of each operation's durations. The
 //! threshold is the first multiple of the median that far more requests exceed than the fit predicts.
 
-use raftlens_analysis::internal::stats::significance::ln_normal_tail;
+use raftlens_analysis::internal::stats::ln_normal_tail;
 use raftlens_analysis::internal::tuning::TUNING;
 
 use super::slow::LEAST_RATIO;

@@ -4,7 +4,7 @@
 //! `w` values above `t / w` is also above `t`. A threshold `t` starts a second mode if the valley
 //! from `t / w` to `t` is nearly empty and a binomial test rejects that tail.
 
-use raftlens_analysis::internal::stats::significance::{Distribution, ln_binomial_tail};
+use raftlens_analysis::internal::stats::{Distribution, ln_binomial_tail};
 use raftlens_analysis::internal::tuning::TUNING;
 
 use crate::extract::series::Observation;

@@ -11,8 +11,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::internal::results::tables::RequestLimit;
-use raftlens_analysis::internal::stats::significance::Distribution;
+use raftlens_analysis::internal::results::figures::RequestLimit;
+use raftlens_analysis::internal::stats::Distribution;
 use raftlens_analysis::internal::tuning::TUNING;
 
 use crate::extract::census::Durations;

@@ -1,22 +1,16 @@
 //! Turns the patterns of the slowest request into findings, if there are too few requests to compare.
 
-use raftlens_analysis::internal::attribution::critical_path::request_path;
-use raftlens_analysis::internal::attribution::one_way_tasks::is_one_way_task;
-use raftlens_analysis::internal::attribution::path_breakdown::repair::assemble;
-use raftlens_analysis::internal::attribution::problems::failure;
-use raftlens_analysis::internal::attribution::raft::attribution::{
-    is_store_work, reads_and_writes,
+use raftlens_analysis::internal::attribution::{
+    assemble, failure, is_one_way_task, is_store_work, reads_and_writes, request_path,
 };
-use raftlens_analysis::internal::prepare::names::{component_of, label_of};
-use raftlens_analysis::internal::results::confidence::Confidence;
+use raftlens_analysis::internal::prepare::{component_of, label_of};
+use raftlens_analysis::internal::results::TimeReason;
 use raftlens_analysis::internal::results::figures::percent;
-use raftlens_analysis::internal::results::finding::{
-    Basis, Component, ComponentPart, Details, Finding, Impact, Pattern, ReasonKind, ServiceDetails,
-    ShareOf,
-};
-use raftlens_analysis::internal::results::one_request::TimeReason;
-use raftlens_analysis::internal::stats::significance::Counts;
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::{
+    Basis, Component, ComponentPart, Confidence, Counts, Details, Finding, Impact, Pattern,
+    ReasonKind, ServiceDetails, ShareOf,
+};
 use raftlens_model::TraceSet;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::view::{Key, SpanView as _};

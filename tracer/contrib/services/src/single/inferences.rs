@@ -1,8 +1,8 @@
 //! Says which figures of one request rest on an inference, and what the spans recorded instead.
 
-use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
-use raftlens_analysis::internal::prepare::names::label_of;
-use raftlens_analysis::internal::results::one_request::TimeRow;
+use raftlens_analysis::internal::attribution::PathBreakdown;
+use raftlens_analysis::internal::prepare::label_of;
+use raftlens_analysis::internal::results::TimeRow;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::coverage::covered_ns;
 use raftlens_model::internal::duration::write_duration;

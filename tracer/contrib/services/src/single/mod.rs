@@ -12,20 +12,18 @@ mod rows;
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
+use raftlens_analysis::ComponentPart;
+use raftlens_analysis::internal::attribution::{PathBreakdown, TimeTable, rows as breakdown_rows};
+use raftlens_analysis::internal::extensions::Explained;
+use raftlens_analysis::internal::results::{TimeReason, TimeRow};
+use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::view::SpanSet;
 
 use super::one_run::name_largest_steps;
+
 pub(crate) use findings::findings_of_slowest;
-use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
-use raftlens_analysis::internal::attribution::path_breakdown::rows::{
-    TimeTable, rows as breakdown_rows,
-};
-use raftlens_analysis::internal::extensions::Explained;
-use raftlens_analysis::internal::results::finding::ComponentPart;
-use raftlens_analysis::internal::results::one_request::{TimeReason, TimeRow};
-use raftlens_analysis::internal::tuning::TUNING;
 
 /// Most reasons for one request.
 const REASONS_MAX: usize = 6;

@@ -3,19 +3,16 @@
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
-use raftlens_analysis::internal::prepare::attributes::NONE;
-use raftlens_analysis::internal::prepare::names::{
-    component_of, label_of, operation_of, service_of,
-};
-use raftlens_analysis::internal::results::finding::{ComponentPart, Pattern, ReasonKind};
-use raftlens_analysis::internal::results::one_request::{TimeReason, TimeRow};
+use raftlens_analysis::internal::attribution::PathBreakdown;
+use raftlens_analysis::internal::prepare::{NONE, component_of, label_of, service_of};
+use raftlens_analysis::internal::results::{TimeReason, TimeRow};
 use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::{ComponentPart, Pattern, ReasonKind};
 use raftlens_model::ArcStr;
 use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation::operation_of;
 use raftlens_model::internal::operation_names::shape;
-use raftlens_model::internal::view::targets::Target;
-use raftlens_model::internal::view::{SpanSet, SpanView};
+use raftlens_model::internal::view::{SpanSet, SpanView, Target};
 
 use crate::detect;
 use crate::extract::row::{Call, Detail, Label, Row};

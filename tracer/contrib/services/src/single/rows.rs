@@ -1,14 +1,13 @@
 //! States one row of a critical-path breakdown as a sentence, with the evidence of its longest call.
 
-use raftlens_analysis::internal::attribution::critical_path::{CriticalPath, StepKind};
-use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
-use raftlens_analysis::internal::prepare::names::{label_of, operation_of};
+use raftlens_analysis::internal::attribution::{CriticalPath, PathBreakdown, StepKind};
+use raftlens_analysis::internal::prepare::label_of;
 use raftlens_analysis::internal::results::figures::{count, percent};
-use raftlens_analysis::internal::results::finding::{ComponentPart, Pattern, ReasonKind};
-use raftlens_analysis::internal::results::label::FindingLabel;
-use raftlens_analysis::internal::results::one_request::{TimeReason, TimeRow};
+use raftlens_analysis::internal::results::{FindingLabel, TimeReason, TimeRow};
+use raftlens_analysis::{ComponentPart, Pattern, ReasonKind};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::operation::operation_of;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 
 use crate::extract::busy_time::SelfTime;

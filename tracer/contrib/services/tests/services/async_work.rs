@@ -1,7 +1,7 @@
 //! The figures of asynchronous work agree with its spans.
 
 use expect_test::expect;
-use raftlens_analysis::internal::attribution::critical_path::{StepKind, request_path};
+use raftlens_analysis::internal::attribution::{StepKind, request_path};
 use raftlens_analysis::{Analysis, ComponentPart, Options, ReasonKind};
 use raftlens_model::SpanKind::{Client, Consumer, Internal, Producer, Server};
 use raftlens_model::internal::assemble::Assembly;

@@ -1,7 +1,7 @@
 //! Findings on the requests and the background work around a Raft store.
 
-use raftlens_analysis::internal::analysis::pipeline::Pipeline;
-use raftlens_analysis::internal::requests::reasons::Reasons;
+use raftlens_analysis::internal::analysis::Pipeline;
+use raftlens_analysis::internal::requests::Reasons;
 use raftlens_analysis::{Options, Pattern};
 use raftlens_model::{SpanKind, Value};
 

@@ -1,7 +1,7 @@
 //! Defects of instrumentation are repaired, and sound traces that resemble them are left alone.
 
 use raftlens_analysis::Options;
-use raftlens_analysis::internal::analysis::pipeline::Pipeline;
+use raftlens_analysis::internal::analysis::Pipeline;
 use raftlens_analysis::internal::prepare::clocks;
 use raftlens_analysis::internal::prepare::defects::{self, DefectKind};
 use raftlens_model::SpanKind::{self, Client, Consumer, Internal, Producer, Server};

@@ -5,7 +5,7 @@
 // A panic in a helper fails its test.
 #![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
 
-use raftlens_analysis::internal::analysis::pipeline::Pipeline;
+use raftlens_analysis::internal::analysis::Pipeline;
 use raftlens_analysis::{Options, ReasonKind};
 use raftlens_test_support::synthetic_services::{Cause, is_found_as_cause, make, make_with};
 

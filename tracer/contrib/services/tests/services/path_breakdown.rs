@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use expect_test::expect;
-use raftlens_analysis::internal::analysis::spans::{RequestReasons, StepKind, TimeRow, assemble};
+use raftlens_analysis::internal::analysis::RequestReasons;
+use raftlens_analysis::internal::attribution::{StepKind, assemble};
+use raftlens_analysis::internal::results::TimeRow;
 use raftlens_analysis::{Analysis, ComponentPart, Options};
 use raftlens_model::SpanKind::{Client, Consumer, Internal, Producer, Server};
 use raftlens_model::{Attribute, Span, Status, TraceSet, Value};

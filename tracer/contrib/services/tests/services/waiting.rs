@@ -3,8 +3,7 @@
 use std::fmt::Write as _;
 
 use expect_test::expect;
-use raftlens_analysis::internal::attribution::critical_path::{critical_path, request_path};
-use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
+use raftlens_analysis::internal::attribution::{PathBreakdown, critical_path, request_path};
 use raftlens_analysis::{Analysis, Options};
 use raftlens_model::SpanKind::{Client, Internal, Server, Unspecified};
 use raftlens_model::internal::assemble::Assembly;

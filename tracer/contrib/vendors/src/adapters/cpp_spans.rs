@@ -15,10 +15,7 @@
 //!
 //! [`flat`]: crate::generic
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::parse::interner::Interner;
-use raftlens_formats::internal::format::printed_lines::LineReader;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
+use raftlens_formats::internal::format::{Builder, InputPrefix, Interner, LineReader};
 use raftlens_model::{Attribute, Value};
 
 use crate::generic::add_span;

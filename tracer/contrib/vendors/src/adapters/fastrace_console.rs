@@ -3,11 +3,7 @@
 
 use std::borrow::Cow;
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::builder::span_parts::new_span;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::reader::Reader;
+use raftlens_formats::internal::format::{Builder, Chunk, InputPrefix, Reader, new_span};
 use raftlens_model::internal::fault::{Fault, Parsed};
 use raftlens_model::{Attribute, Span, SpanEvent, SpanId, SpanKind, TraceId, Value};
 
@@ -170,7 +166,7 @@ fn span(tokens: &[Token<'_>], builder: &mut Builder) -> Option<Span> {
 
 #[cfg(test)]
 mod tests {
-    use raftlens_formats::internal::format::read;
+    use raftlens_formats::read;
 
     const OUTPUT: &str = r#"server started
 SpanRecord { trace_id: TraceId(340282366920938463463374607431768211455), span_id: SpanId(18446744073709551615), parent_id: SpanId(7), begin_time_unix_ns: 1790000000000000100, duration_ns: 50, name: "a \"b\" }", properties: [("k", "v")], events: [EventRecord { name: "retry", timestamp_unix_ns: 1790000000000000120, properties: [("n", "2")] }] }

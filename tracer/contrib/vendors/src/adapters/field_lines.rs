@@ -1,9 +1,7 @@
 //! Reads spans printed with one field per line, such as `span_id = 01` or `Span ID: 01`. A span
 //! ends at a line without letters, or when one of its fields repeats.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::printed_lines::{LineReader, plain};
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
+use raftlens_formats::internal::format::{Builder, InputPrefix, LineReader, plain};
 use raftlens_model::{Attribute, Value, find};
 
 use crate::generic::add_span;

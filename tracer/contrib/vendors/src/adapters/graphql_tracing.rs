@@ -2,13 +2,10 @@
 //! Each response is a trace with one span per step. Fields are resolved sequentially, so a field's
 //! span is not nested in that of its parent field.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::builder::span_parts::new_span;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::parse::ids::{fnv1a_128, foreign_span_id};
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::reader::{Reader, advance_by_objects};
-use raftlens_formats::internal::format::time::values::timestamp;
+use raftlens_formats::internal::format::{
+    Builder, Chunk, InputPrefix, Reader, advance_by_objects, fnv1a_128, foreign_span_id, new_span,
+    timestamp,
+};
 use raftlens_model::internal::fault::Parsed;
 use raftlens_model::{Attribute, Span, SpanId, Value, find};
 

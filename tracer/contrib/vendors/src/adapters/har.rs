@@ -1,15 +1,10 @@
 //! Reads HAR files from browsers and proxies: the requests of each page, with their timing phases.
 //! Each page is a trace, and so is each request that no page issued or waited for.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::builder::span_parts::new_span;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::parse::ids::{fnv1a_128, foreign_span_id};
-use raftlens_formats::internal::format::parse::loose::LenientParser;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::reader::Reader;
-use raftlens_formats::internal::format::time::Unit;
-use raftlens_formats::internal::format::time::values::timestamp;
+use raftlens_formats::internal::format::{
+    Builder, Chunk, InputPrefix, LenientParser, Reader, Unit, fnv1a_128, foreign_span_id, new_span,
+    timestamp,
+};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::internal::fault::{Fault, Parsed};
 use raftlens_model::{Attribute, Span, SpanId, TraceId, Value, find};

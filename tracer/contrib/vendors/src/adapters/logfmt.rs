@@ -1,11 +1,9 @@
 //! Reads logfmt with one span per line, as Go programs write it:
 //! `trace_id=0a span_id=01 duration=5ms`. Other lines may be interleaved.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::parse::interner::Interner;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::reader::{Reader, advance_by_lines};
+use raftlens_formats::internal::format::{
+    Builder, Chunk, InputPrefix, Interner, Reader, advance_by_lines,
+};
 use raftlens_model::internal::fault::Parsed;
 use raftlens_model::{Attribute, Value};
 

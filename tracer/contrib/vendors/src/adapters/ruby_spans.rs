@@ -10,11 +10,7 @@
 //! ```
 
 use memchr::memmem;
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::parse::loose::LenientParser;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::reader::Reader;
+use raftlens_formats::internal::format::{Builder, Chunk, InputPrefix, LenientParser, Reader};
 use raftlens_model::internal::fault::{Fault, Parsed};
 use raftlens_model::{Attribute, Value};
 

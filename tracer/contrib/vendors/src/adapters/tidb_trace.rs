@@ -3,12 +3,9 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::builder::span_parts::{new_event, new_span};
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::reader::{Reader, advance_by_objects};
-use raftlens_formats::internal::format::time::values::timestamp;
+use raftlens_formats::internal::format::{
+    Builder, Chunk, InputPrefix, Reader, advance_by_objects, new_event, new_span, timestamp,
+};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::internal::fault::Parsed;
 use raftlens_model::{Attribute, SpanId, SpanKind, TraceId, Value, find};

@@ -11,12 +11,9 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::builder::span_parts::new_span;
-use raftlens_formats::internal::format::parse::ids::{fnv1a_128, foreign_span_id};
-use raftlens_formats::internal::format::printed_lines::LineReader;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::time::values::{duration_ns, timestamp};
+use raftlens_formats::internal::format::{
+    Builder, InputPrefix, LineReader, duration_ns, fnv1a_128, foreign_span_id, new_span, timestamp,
+};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, SpanId, SpanKind, TraceId, Value};
 

@@ -3,7 +3,7 @@
 //! The caller (`um`) and the callee (`dm`) each record a call under the same id, the callee with a
 //! negative duration (`rt`). Times are milliseconds since the start of the recording.
 
-use raftlens_formats::internal::format::parse::scalars::{integer, text_of};
+use raftlens_formats::internal::format::{integer, text_of};
 use raftlens_model::{Attribute, Value, find};
 
 use crate::mapping::resolve::entry;

@@ -1,10 +1,8 @@
 //! Adapter for the parts of Elastic APM that relate several records: the metadata line, and starts
 //! that are relative to a transaction.
 
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::scalars::number;
-use raftlens_formats::internal::format::time::Unit;
-use raftlens_formats::internal::format::time::values::{counted, timestamp};
+use raftlens_formats::internal::format::scalars::number;
+use raftlens_formats::internal::format::{Record, Unit, counted, timestamp};
 use raftlens_model::{Attribute, Value};
 
 /// The unit of durations and relative starts in the intake API. Its timestamps are microseconds.

@@ -1,6 +1,6 @@
 //! Adapter for version 2 of Google Cloud Trace, where `name` is `projects/P/traces/T/spans/S`.
 
-use raftlens_formats::internal::format::fields::record::Record;
+use raftlens_formats::internal::format::Record;
 
 /// Extracts the trace id from the resource name.
 pub(crate) fn trace_id(record: &Record<'_>) -> Option<String> {

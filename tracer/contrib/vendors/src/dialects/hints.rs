@@ -1,7 +1,6 @@
 //! Evaluates the `[[hints]]` and `[[envelopes]]` tables of a mapping for one record.
 
-use raftlens_formats::internal::format::fields::record::{Record, read_single};
-use raftlens_formats::internal::format::time::Unit;
+use raftlens_formats::internal::format::{Record, Unit, read_single};
 use raftlens_model::Value;
 
 use crate::mapping::resolve::Lookup as _;

@@ -1,7 +1,6 @@
 //! Adapter for Jaeger's internal span model as JSON, which has dates and Go durations.
 
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::time::Unit;
+use raftlens_formats::internal::format::{Record, Unit};
 use raftlens_model::Value;
 
 /// Returns nanoseconds for such a span. A duration below a microsecond indicates another producer.

@@ -1,7 +1,6 @@
 //! Adapter for Lightstep's stored traces, whose spans name their service by a reporter id.
 
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::fields::values::list;
+use raftlens_formats::internal::format::{Record, list};
 use raftlens_model::Value;
 
 /// Returns the ids and services of the reporters that are listed next to a trace's spans.

@@ -24,16 +24,14 @@ mod tempo_search;
 
 use std::sync::Arc;
 
+use raftlens_formats::internal::format::{Record, Unit, key_matches, text_of};
 use raftlens_model::{Attribute, Value};
 
 use crate::mapping::Mapping;
 use crate::mapping::resolve::Object;
 use crate::mapping::rule::{Field, Rule};
+
 pub(super) use hints::Rank;
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::keys::key_matches;
-use raftlens_formats::internal::format::parse::scalars::text_of;
-use raftlens_formats::internal::format::time::Unit;
 
 // Steps of the generic reader that only one adapter has.
 pub(super) use alibaba::has_columns as has_known_columns;

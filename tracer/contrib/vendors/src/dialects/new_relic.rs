@@ -1,9 +1,7 @@
 //! Adapter for New Relic. Its agents send a span as an array of three objects, with intrinsic fields,
 //! user attributes, and agent attributes such as errors.
 
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::keys::key_matches;
-use raftlens_formats::internal::format::probe::prefix::TopKeys;
+use raftlens_formats::internal::format::{Record, TopKeys, key_matches};
 use raftlens_model::{Attribute, Value, find};
 
 /// Number of bytes of an object that are inspected.

@@ -1,10 +1,8 @@
 //! Adapter for `.next/trace`, whose spans have a start in milliseconds since 1970 and another one
 //! in microseconds since boot. Durations are microseconds.
 
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::scalars::number;
-use raftlens_formats::internal::format::time::values::timestamp;
-use raftlens_formats::internal::format::time::{MAX_SPAN_NS, Unit};
+use raftlens_formats::internal::format::scalars::number;
+use raftlens_formats::internal::format::{MAX_SPAN_NS, Record, Unit, timestamp};
 use raftlens_model::Value;
 
 /// Returns microseconds for a span with both clocks.

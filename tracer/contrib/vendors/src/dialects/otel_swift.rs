@@ -1,7 +1,6 @@
 //! Adapter for the OpenTelemetry SDK for Swift, which wraps each attribute value in an object.
 
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::fields::values::untyped;
+use raftlens_formats::internal::format::{Record, untyped};
 use raftlens_model::Attribute;
 
 /// Unwraps the attributes of a span that this SDK printed.

@@ -1,6 +1,6 @@
 //! Adapter for Prompt flow runs, which have a call tree and a separate list of nodes.
 
-use raftlens_formats::internal::format::fields::values::{inside, list};
+use raftlens_formats::internal::format::{inside, list};
 use raftlens_model::{Attribute, Value, find};
 
 /// Inserts the nodes into the call tree if calls were not recorded, so that the tree has only the

@@ -1,9 +1,7 @@
 //! Adapter for SkyWalking, whose spans are numbered within a segment (the work of one thread of
 //! a service). Segment and number identify a span, and `refs` names the segment's parent.
 
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::fields::values::{list, parse_kind};
-use raftlens_formats::internal::format::parse::scalars::integer;
+use raftlens_formats::internal::format::{Record, integer, list, parse_kind};
 use raftlens_model::{SpanKind, Value};
 
 /// The fields of a span that are derived from its position in a segment.

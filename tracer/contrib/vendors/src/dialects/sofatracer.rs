@@ -1,9 +1,8 @@
 //! Adapter for SOFATracer's digest logs, which have the end of a span and its duration.
 
-use raftlens_formats::internal::format::fields::values::url_path;
-use raftlens_formats::internal::format::parse::scalars::text_of;
-use raftlens_formats::internal::format::time::Unit;
-use raftlens_formats::internal::format::time::values::{counted, duration_ns, timestamp};
+use raftlens_formats::internal::format::{
+    Unit, counted, duration_ns, text_of, timestamp, url_path,
+};
 use raftlens_model::{Attribute, Value, find};
 
 use crate::mapping::resolve::entry;

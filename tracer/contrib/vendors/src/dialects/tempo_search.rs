@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use raftlens_formats::internal::format::parse::scalars::integer;
+use raftlens_formats::internal::format::integer;
 use raftlens_model::{Span, find};
 
 const OWN: &str = "nestedSetLeft";

@@ -1,14 +1,9 @@
 //! Extracts the attributes, events and links of a span object.
 
-use raftlens_formats::internal::format::builder::span_parts::{new_event, new_link};
-use raftlens_formats::internal::format::fields::names::{SPAN_ID_ALONE, TRACE_ID};
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::fields::values::{in_union, list, parse_kind, untyped};
-use raftlens_formats::internal::format::parse::ids::{bare_id, foreign_span_id, foreign_trace_id};
-use raftlens_formats::internal::format::parse::interner::Interner;
-use raftlens_formats::internal::format::parse::keys::normalize_key;
-use raftlens_formats::internal::format::parse::scalars::text_of;
-use raftlens_formats::internal::format::time::values::timestamp;
+use raftlens_formats::internal::format::{
+    Interner, Record, SPAN_ID_ALONE, TRACE_ID, bare_id, foreign_span_id, foreign_trace_id,
+    in_union, list, new_event, new_link, normalize_key, parse_kind, text_of, timestamp, untyped,
+};
 use raftlens_model::{Attribute, Link, Span, SpanEvent, SpanId, SpanKind, Value, find};
 
 /// Parses attributes from an object, or from an array of optionally typed key-value pairs.

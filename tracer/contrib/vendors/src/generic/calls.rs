@@ -1,13 +1,10 @@
 //! Generates ids for call trees that express parentage by nesting alone, as written by Prompt flow
 //! and many self-instrumented programs.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::fields::names::{
-    END, RUN_ID, START, TRACE_ID, URL_KEYS, names_time, unit_of_time,
+use raftlens_formats::internal::format::{
+    Builder, END, RUN_ID, Record, START, TRACE_ID, URL_KEYS, fnv1a_128, names_time, timestamp,
+    unit_of_time,
 };
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::ids::fnv1a_128;
-use raftlens_formats::internal::format::time::values::timestamp;
 use raftlens_model::{Attribute, Value};
 
 use super::children::{holds_bare_steps, holds_children, holds_nested_spans};

@@ -1,8 +1,6 @@
 //! Recognizes the fields of a span or an enclosing object that contain child spans.
 
-use raftlens_formats::internal::format::fields::names::{END, SPAN_ID, START, names_time};
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::keys::key_matches;
+use raftlens_formats::internal::format::{END, Record, SPAN_ID, START, key_matches, names_time};
 use raftlens_model::{Attribute, Value, find};
 
 use super::durations::{has_explicit_unit, names_duration};

@@ -3,11 +3,10 @@
 
 use std::collections::HashMap;
 
-use raftlens_formats::internal::format::fields::names::{
+use raftlens_formats::internal::format::{
     END, NAME, PARENT_ID, RUN_ID, SPAN_ID, SPAN_ID_ALONE, START, TRACE_ID, URL_KEYS, names_time,
-    unit_of_duration,
+    normalize_key, unit_of_duration,
 };
-use raftlens_formats::internal::format::parse::keys::normalize_key;
 use raftlens_model::{ArcStr, Attribute, Value};
 
 use super::durations::{names_duration, unit_of_any};

@@ -1,7 +1,7 @@
 //! Restores attribute names that an index or a table has flattened: nested objects became dotted
 //! field names, and dots in names were replaced.
 
-use raftlens_formats::internal::format::parse::interner::Interner;
+use raftlens_formats::internal::format::Interner;
 use raftlens_model::{ArcStr, Attribute};
 
 /// Key prefixes of span attributes and of resource attributes.

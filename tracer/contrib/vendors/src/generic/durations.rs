@@ -1,13 +1,10 @@
 //! Finds the duration, and its unit, of a span that has no end time.
 
-use raftlens_formats::internal::format::builder::unitless_durations::Anchor;
-use raftlens_formats::internal::format::fields::names::{
-    DURATION, unit_named, unit_of_duration, unit_suffix,
+use raftlens_formats::internal::format::scalars::number;
+use raftlens_formats::internal::format::{
+    Anchor, DURATION, FIRST_NS, MAX_SPAN_NS, Record, Unit, counted, duration_ns, timestamp,
+    unit_named, unit_of_duration, unit_suffix,
 };
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::scalars::number;
-use raftlens_formats::internal::format::time::values::{counted, duration_ns, timestamp};
-use raftlens_formats::internal::format::time::{FIRST_NS, MAX_SPAN_NS, Unit};
 use raftlens_model::{Value, find};
 
 use super::span::Enclosing;

@@ -1,9 +1,7 @@
 //! Promotes an enclosing object with a name and times to the root span if its spans leave most of
 //! its duration uncovered. Usually it only duplicates their root span.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::time::FIRST_NS;
+use raftlens_formats::internal::format::{Builder, FIRST_NS, Record};
 use raftlens_model::Attribute;
 
 use super::children::holds_children;

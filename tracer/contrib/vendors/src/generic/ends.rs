@@ -1,10 +1,9 @@
 //! Applies end records to spans whose start was written earlier.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::fields::names::{END, NAME, SPAN_ID, TRACE_ID, names_time};
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::ids::{bare_id, foreign_span_id, foreign_trace_id};
-use raftlens_formats::internal::format::time::values::timestamp;
+use raftlens_formats::internal::format::{
+    Builder, END, NAME, Record, SPAN_ID, TRACE_ID, bare_id, foreign_span_id, foreign_trace_id,
+    names_time, timestamp,
+};
 use raftlens_model::{Attribute, Status};
 
 use super::span::Enclosing;

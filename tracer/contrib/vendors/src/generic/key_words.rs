@@ -1,8 +1,7 @@
 //! Guesses a field's role from the words in its key: `start_usecs` is a start time in microseconds,
 //! for any producer.
 
-use raftlens_formats::internal::format::fields::names::unit_named;
-use raftlens_formats::internal::format::time::Unit;
+use raftlens_formats::internal::format::{Unit, unit_named};
 
 /// The lowercase words of a key.
 pub(crate) struct Words(Vec<String>);

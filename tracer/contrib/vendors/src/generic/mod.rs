@@ -28,6 +28,14 @@ mod unrecognized;
 mod wrapped;
 mod zones;
 
+use raftlens_formats::internal::format::outcome::was_not_started;
+use raftlens_formats::internal::format::{
+    Builder, Chunk, LenientParser, MAX_DEPTH, Meaning, Reader, Record, bare_id, foreign_trace_id,
+    holds_parts, key_matches, otlp, separators,
+};
+use raftlens_model::internal::fault::{Fault, Parsed};
+use raftlens_model::{Attribute, Value};
+
 use super::dialects;
 use attributes::entries_of_pairs;
 use children::{has_times, holds_children, holds_timed_events, is_child_list_key};
@@ -35,21 +43,6 @@ pub use column_formats::{ColumnFormats, Lookahead};
 pub(super) use columns::{
     can_be_requests, can_be_spans, can_hold_spans, must_be_exact, names_id, without_prefix,
 };
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::fields::names::holds_parts;
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::notice_collector::Meaning;
-use raftlens_formats::internal::format::otlp;
-use raftlens_formats::internal::format::outcome::was_not_started;
-use raftlens_formats::internal::format::parse::MAX_DEPTH;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::parse::ids::{bare_id, foreign_trace_id};
-use raftlens_formats::internal::format::parse::keys::key_matches;
-use raftlens_formats::internal::format::parse::loose::LenientParser;
-use raftlens_formats::internal::format::reader::{Reader, separators};
-use raftlens_model::internal::fault::{Fault, Parsed};
-use raftlens_model::{Attribute, Value};
-
 use enclosing_root::promote_to_root;
 use ends::end_open_span;
 use pairs::Pairs;

@@ -1,9 +1,7 @@
 //! Pairs start and end events that have no span id, such as `tool_start` and `tool_end`. An end
 //! matches the latest start of the same kind with the same run and name.
 
-use raftlens_formats::internal::format::fields::names::{NAME, RUN_ID, TRACE_ID};
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::keys::key_matches;
+use raftlens_formats::internal::format::{NAME, RUN_ID, Record, TRACE_ID, key_matches};
 use raftlens_model::{ArcStr, Attribute, Value};
 
 use super::request_names::step_name;

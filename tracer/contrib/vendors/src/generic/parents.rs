@@ -1,12 +1,8 @@
 //! Finds the parent reference of a span object.
 
-use raftlens_formats::internal::format::builder::parent_references::{
-    ParentReferences, Reference, Relation,
+use raftlens_formats::internal::format::{
+    PARENT_ID, ParentReferences, Record, Reference, Relation, SPAN_ID, normalize_key, text_of,
 };
-use raftlens_formats::internal::format::fields::names::{PARENT_ID, SPAN_ID};
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::keys::normalize_key;
-use raftlens_formats::internal::format::parse::scalars::text_of;
 use raftlens_model::{Attribute, Span, Value};
 
 use super::span::Enclosing;

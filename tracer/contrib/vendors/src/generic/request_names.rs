@@ -1,9 +1,9 @@
 //! Derives names for spans that have no name field.
 
-use raftlens_formats::internal::format::fields::names::{PARENT_ID, SERVICE, SPAN_ID_ALONE};
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::scalars::{number, text_of};
-use raftlens_formats::internal::format::time::values::timestamp;
+use raftlens_formats::internal::format::scalars::number;
+use raftlens_formats::internal::format::{
+    PARENT_ID, Record, SERVICE, SPAN_ID_ALONE, text_of, timestamp,
+};
 use raftlens_model::Value;
 
 use super::durations::names_duration;

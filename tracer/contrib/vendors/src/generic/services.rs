@@ -1,9 +1,6 @@
 //! Extracts a span's service name and other resource attributes.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::fields::names::{RESOURCE, SERVICE};
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::scalars::text_of;
+use raftlens_formats::internal::format::{Builder, RESOURCE, Record, SERVICE, text_of};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, Value, find};
 

@@ -1,21 +1,10 @@
 //! Converts an object to a span, if it has ids and times.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::builder::span_parts::new_span;
-use raftlens_formats::internal::format::builder::unitless_durations::Unitless;
-use raftlens_formats::internal::format::fields::names::{
-    ATTRIBUTES, KIND, PARENT_ID, RUN_ID, SCOPE, SCOPE_VERSION, SPAN_ID, SPAN_ID_ALONE, TRACE_ID,
+use raftlens_formats::internal::format::{
+    ATTRIBUTES, Builder, KIND, Meaning, PARENT_ID, RUN_ID, Record, SCOPE, SCOPE_VERSION, SPAN_ID,
+    SPAN_ID_ALONE, TRACE_ID, Unit, Unitless, bare_id, foreign_span_id, foreign_trace_id,
+    keep_foreign_ids, key_matches, list, new_span, outcome, parse_kind, timestamp,
 };
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::fields::values::{list, parse_kind};
-use raftlens_formats::internal::format::notice_collector::Meaning;
-use raftlens_formats::internal::format::outcome;
-use raftlens_formats::internal::format::parse::ids::{
-    bare_id, foreign_span_id, foreign_trace_id, keep_foreign_ids,
-};
-use raftlens_formats::internal::format::parse::keys::key_matches;
-use raftlens_formats::internal::format::time::Unit;
-use raftlens_formats::internal::format::time::values::timestamp;
 use raftlens_model::{ArcStr, Attribute, Span, Value};
 
 use super::attributes::{add_links, apply_tags, attributes, event};

@@ -1,15 +1,11 @@
 //! Extracts a span's start and end from whichever time fields it has.
 
-use raftlens_formats::internal::format::builder::relative_clocks::RelativeTimes;
-use raftlens_formats::internal::format::builder::unitless_durations::Anchor;
-use raftlens_formats::internal::format::fields::names::{
-    END, START, names_time, unit_of_duration, unit_of_offset, unit_of_time,
+use raftlens_formats::internal::format::scalars::number;
+use raftlens_formats::internal::format::{
+    Anchor, END, FIRST_NS, LAST_NS, MAX_SPAN_NS, Record, RelativeTimes, START, Unit, bare_id,
+    counted, foreign_span_id, names_time, timestamp, unit_of_duration, unit_of_offset,
+    unit_of_time,
 };
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::ids::{bare_id, foreign_span_id};
-use raftlens_formats::internal::format::parse::scalars::number;
-use raftlens_formats::internal::format::time::values::{counted, timestamp};
-use raftlens_formats::internal::format::time::{FIRST_NS, LAST_NS, MAX_SPAN_NS, Unit};
 use raftlens_model::{SpanId, Value};
 
 use super::durations::{UNITLESS, duration, parse_duration};

@@ -1,11 +1,9 @@
 //! Extracts a span's status from known fields, falling back to any field that looks like a status.
 
-use raftlens_formats::internal::format::fields::names::STATUS_MESSAGE;
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::notice_collector::{Meaning, Notices};
-use raftlens_formats::internal::format::outcome::{self, Outcome};
-use raftlens_formats::internal::format::parse::interner::Interner;
-use raftlens_formats::internal::format::parse::scalars::{integer, text_of};
+use raftlens_formats::internal::format::outcome::Outcome;
+use raftlens_formats::internal::format::{
+    Interner, Meaning, Notices, Record, STATUS_MESSAGE, integer, outcome, text_of,
+};
 use raftlens_model::internal::view::ResponseCode;
 use raftlens_model::{Span, SpanKind, Status, Value, find};
 

@@ -1,9 +1,7 @@
 //! Rewrites records with the common field names: those of vendors, and log lines that mark the start
 //! or the end of a span.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::parse::interner::Interner;
-use raftlens_formats::internal::format::parse::keys::key_matches;
+use raftlens_formats::internal::format::{Builder, Interner, key_matches};
 use raftlens_model::{Attribute, Value};
 
 use super::span::Enclosing;

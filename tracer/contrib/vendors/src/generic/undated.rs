@@ -1,11 +1,8 @@
 //! Handles spans with a duration but no absolute start time: the start is missing or is a unitless
 //! number.
 
-use raftlens_formats::internal::format::fields::names::{END, START, names_time};
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::scalars::number;
-use raftlens_formats::internal::format::time::Unit;
-use raftlens_formats::internal::format::time::values::counted;
+use raftlens_formats::internal::format::scalars::number;
+use raftlens_formats::internal::format::{END, Record, START, Unit, counted, names_time};
 use raftlens_model::{Attribute, SpanId, Value};
 
 use super::children::holds_dated;

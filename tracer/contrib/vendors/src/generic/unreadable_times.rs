@@ -1,9 +1,7 @@
 //! Finds the time or duration that keeps a record from being a span, so that a message can name it.
 
-use raftlens_formats::internal::format::fields::names::{END, START, names_time};
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::scalars::number;
-use raftlens_formats::internal::format::time::values::{duration_ns, timestamp};
+use raftlens_formats::internal::format::scalars::number;
+use raftlens_formats::internal::format::{END, Record, START, duration_ns, names_time, timestamp};
 
 use super::durations::{UNITLESS, unit_of_any};
 

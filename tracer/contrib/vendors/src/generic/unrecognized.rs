@@ -1,13 +1,9 @@
 //! Reports unused fields that look like a failure, a parent or a child span, since the alias tables
 //! can never be complete. Nothing here modifies a span.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::builder::parent_references::{Reference, Relation};
-use raftlens_formats::internal::format::notice_collector::Meaning;
-use raftlens_formats::internal::format::outcome;
-use raftlens_formats::internal::format::parse::keys::{key_matches, normalize_key};
-use raftlens_formats::internal::format::parse::scalars::integer;
-use raftlens_formats::internal::format::time::values::timestamp;
+use raftlens_formats::internal::format::{
+    Builder, Meaning, Reference, Relation, integer, key_matches, normalize_key, outcome, timestamp,
+};
 use raftlens_model::{Attribute, Span, Value};
 
 use super::children::holds_children;

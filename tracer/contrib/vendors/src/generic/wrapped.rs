@@ -1,8 +1,7 @@
 //! Flattens spans that have some fields one level down, such as a request in a logger's `message`,
 //! or times in `timing` or `metadata`.
 
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::parse::keys::key_matches;
+use raftlens_formats::internal::format::{Record, key_matches};
 use raftlens_model::{ArcStr, Attribute, Value};
 
 /// Generic wrapper keys, which imply nothing about their content.

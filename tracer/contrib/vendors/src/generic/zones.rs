@@ -1,12 +1,9 @@
 //! Dates without a time zone: prefers an exact field beside them, and reports what remains.
 
-use raftlens_formats::internal::format::fields::names::{END, START, names_time};
-use raftlens_formats::internal::format::fields::record::{Record, RecordField};
-use raftlens_formats::internal::format::notice_collector::Notices;
-use raftlens_formats::internal::format::parse::scalars::number;
-use raftlens_formats::internal::format::time::dates::parse_date;
-use raftlens_formats::internal::format::time::values::timestamp;
-use raftlens_formats::internal::format::time::{FIRST_NS, LAST_NS};
+use raftlens_formats::internal::format::scalars::number;
+use raftlens_formats::internal::format::{
+    END, FIRST_NS, LAST_NS, Notices, Record, RecordField, START, names_time, parse_date, timestamp,
+};
 use raftlens_model::{Span, Value};
 
 use super::span_times::Timestamp;

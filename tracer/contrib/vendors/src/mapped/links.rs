@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
-use raftlens_formats::internal::format::parse::scalars::integer;
-use raftlens_formats::internal::format::time::values::date_ns;
+use raftlens_formats::internal::format::integer;
+use raftlens_formats::internal::format::values::date_ns;
 
 use super::rows::{List, Rows};
 use crate::mapping::resolve::Resolved;

@@ -13,13 +13,9 @@ mod usage;
 
 use std::collections::HashSet;
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::parse::ids::fnv1a_128;
-use raftlens_formats::internal::format::parse::interner::Interner;
-use raftlens_formats::internal::format::parse::loose::LenientParser;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::reader::Reader;
+use raftlens_formats::internal::format::{
+    Builder, Chunk, InputPrefix, Interner, LenientParser, Reader, fnv1a_128,
+};
 use raftlens_model::internal::fault::{Fault, Parsed};
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, Value};

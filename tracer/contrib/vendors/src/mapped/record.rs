@@ -1,9 +1,8 @@
 //! Builds the span of a linked row.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::fields::names::{END, PARENT_ID, START, names_time};
-use raftlens_formats::internal::format::parse::ids::fnv1a_128;
-use raftlens_formats::internal::format::parse::keys::normalize_key;
+use raftlens_formats::internal::format::{
+    Builder, END, PARENT_ID, START, fnv1a_128, names_time, normalize_key,
+};
 use raftlens_model::{Attribute, Status, Value};
 
 use super::links::{Node, Trace};

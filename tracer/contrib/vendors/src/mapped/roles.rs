@@ -2,8 +2,9 @@
 
 use std::collections::{HashMap, HashSet};
 
-use raftlens_formats::internal::format::parse::scalars::{integer, number, text_of};
-use raftlens_formats::internal::format::time::values::date_ns;
+use raftlens_formats::internal::format::scalars::number;
+use raftlens_formats::internal::format::values::date_ns;
+use raftlens_formats::internal::format::{integer, text_of};
 use raftlens_model::{Attribute, Value};
 
 use super::rows::{List, Rows, is_input_key};

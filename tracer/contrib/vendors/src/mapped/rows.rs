@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use raftlens_formats::internal::format::parse::MAX_DEPTH;
+use raftlens_formats::internal::format::MAX_DEPTH;
 use raftlens_model::{Attribute, Value};
 
 use crate::generic::key_words::Words;

@@ -2,10 +2,8 @@
 
 use std::cmp::Reverse;
 
-use raftlens_formats::internal::format::notice::Notice;
-use raftlens_formats::internal::format::notice_collector::{Notices, abbreviate};
-use raftlens_formats::internal::format::parse::scalars::number;
-use raftlens_formats::internal::format::time::values::timestamp;
+use raftlens_formats::internal::format::scalars::number;
+use raftlens_formats::internal::format::{Notice, Notices, abbreviate, timestamp};
 use raftlens_model::redact::Redaction;
 use raftlens_model::{Attribute, Value};
 

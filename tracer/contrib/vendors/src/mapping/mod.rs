@@ -11,9 +11,10 @@ mod syntax;
 use std::sync::Arc;
 
 use raftlens_formats::InputFormat;
-use raftlens_formats::internal::format::builder::Builder;
+use raftlens_formats::internal::format::Builder;
 
 use rule::{Field, PerField, Rule};
+
 pub use syntax::{MappingError, MappingErrorKind};
 
 /// A description of a JSON or CSV format: the path to its spans, and the path and unit of each

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write as _};
 
-use raftlens_formats::internal::format::time::Unit;
+use raftlens_formats::internal::format::Unit;
 
 use super::Mapping;
 use super::rule::{Epoch, Field, Origin, Rule, RuleSection, Source, UNITS};

@@ -3,11 +3,10 @@
 use std::borrow::Cow;
 use std::ptr;
 
-use raftlens_formats::internal::format::fields::record::{Record, read_single};
-use raftlens_formats::internal::format::parse::keys::key_matches;
-use raftlens_formats::internal::format::parse::scalars::{integer, number, text_of};
-use raftlens_formats::internal::format::time::values::{counted, timestamp};
-use raftlens_formats::internal::format::time::{FIRST_NS, Unit};
+use raftlens_formats::internal::format::scalars::number;
+use raftlens_formats::internal::format::{
+    FIRST_NS, Record, Unit, counted, integer, key_matches, read_single, text_of, timestamp,
+};
 use raftlens_model::{Attribute, Value};
 
 use super::rule::{ANY, Epoch, Field, Origin, PerField, RECORD_KEY, Rule, Source, normalize_path};

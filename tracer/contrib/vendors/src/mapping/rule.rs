@@ -2,8 +2,7 @@
 
 use std::ops::{Index, IndexMut};
 
-use raftlens_formats::internal::format::parse::keys::normalize_key;
-use raftlens_formats::internal::format::time::Unit;
+use raftlens_formats::internal::format::{Unit, normalize_key};
 
 /// The `path` of the top-level records: lines, elements of the outermost array, or table rows.
 pub const TOP_LEVEL: &str = ".";

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use raftlens_formats::internal::format::time::Unit;
+use raftlens_formats::internal::format::Unit;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 

@@ -8,15 +8,10 @@ pub(super) mod objects;
 mod type_row;
 
 use raftlens_formats::internal::delimited::{SEPARATORS, row};
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::fields::record::Record;
-use raftlens_formats::internal::format::notice_collector::{Meaning, abbreviate};
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::parse::interner::Interner;
-use raftlens_formats::internal::format::parse::loose::LenientParser;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::reader::Reader;
-use raftlens_formats::internal::format::time::advice_for;
+use raftlens_formats::internal::format::{
+    Builder, Chunk, InputPrefix, Interner, LenientParser, Meaning, Reader, Record, abbreviate,
+    advice_for,
+};
 use raftlens_model::internal::fault::{Fault, Parsed};
 use raftlens_model::{Attribute, Value};
 

@@ -1,7 +1,7 @@
 //! Converts table rows to objects, for any column names.
 
 use raftlens_formats::internal::delimited::{SEPARATORS, row};
-use raftlens_formats::internal::format::builder::Builder;
+use raftlens_formats::internal::format::Builder;
 use raftlens_model::Value;
 use raftlens_model::internal::fault::{Fault, Parsed};
 

@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use raftlens_analysis::internal::analysis::spans::is_store_span;
+use raftlens_analysis::internal::attribution::is_store_span;
 use raftlens_model::TraceSet;
 
 use super::{Backend, Fetcher, SECOND_NS, Search, is_store_request, median, service_of};

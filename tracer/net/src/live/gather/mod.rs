@@ -20,8 +20,8 @@ use std::collections::{BTreeSet, HashSet};
 use std::ops::Range;
 use std::time::SystemTime;
 
-use raftlens_analysis::internal::analysis::inputs::Origin;
-use raftlens_analysis::internal::analysis::spans::{is_read, is_write};
+use raftlens_analysis::internal::attribution::{is_read, is_write};
+use raftlens_analysis::internal::prepare::Origin;
 use raftlens_analysis::{Moment, Options};
 use raftlens_model::{Span, TraceId, TraceSet};
 

@@ -7,6 +7,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, MutexGuard};
 use std::time::{Duration, Instant};
 
+use raftlens_formats::WriteFileError;
+use raftlens_model::TraceSet;
+
 use crate::fork::try_lock;
 use crate::recorder::collect::collector::Collector;
 use crate::recorder::collect::sinks::is_in_sink;
@@ -14,10 +17,9 @@ use crate::recorder::rules::kept::{KeptTrace, remove_reasons, trace_set};
 use crate::recorder::timer::Timer;
 use crate::recorder::{FlightRecorder, Shared};
 use crate::warn::warn;
+
 #[cfg(feature = "formats")]
 use raftlens_formats::Format;
-use raftlens_formats::internal::export::WriteFileError;
-use raftlens_model::TraceSet;
 
 /// The destination of a dump. The file is replaced atomically.
 #[derive(Clone, Debug)]
@@ -43,11 +45,7 @@ impl DumpTo {
 
     fn write(&self, traces: &TraceSet) -> Result<(), WriteFileError> {
         #[cfg(feature = "formats")]
-        return raftlens_analysis::internal::show::jaeger_export::write_file(
-            traces,
-            &self.path,
-            self.format,
-        );
+        return raftlens_analysis::internal::show::write_file(traces, &self.path, self.format);
         #[cfg(not(feature = "formats"))]
         raftlens_formats::internal::export::write_otlp_protobuf(traces, &self.path)
     }

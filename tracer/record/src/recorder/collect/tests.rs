@@ -9,8 +9,9 @@ use raftlens_model::Span;
 use raftlens_model::internal::open_spans::OpenSpans;
 use tracing::info_span;
 
-use crate::internal::{Overload, SpanSink};
 use crate::recorder::FlightRecorder;
+use crate::recorder::admission::Overload;
+use crate::recorder::collect::span_sink::SpanSink;
 
 /// The start of the request, in nanoseconds since the Unix epoch.
 const START_NS: u64 = 1_700_000_000_000_000_000;

@@ -7,7 +7,7 @@ pub(crate) mod dot;
 mod order;
 
 mod geometry {
-    pub(super) use raftlens_graph::internal::*;
+    pub(super) use raftlens_graph::internal::{SizedCluster, SizedEdge, SizedGraph, SizedNode};
 }
 
 use raftlens_graph::internal::{Embedded, Layout, Placed, SizedGraph};

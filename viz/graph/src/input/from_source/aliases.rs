@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use raftlens_source::Function;
 use raftlens_source::internal::aliases::{Alias, Target};
 use raftlens_source::internal::outline::Outlines;
 
-use super::{Function, SourceGraph, flow};
+use super::{SourceGraph, flow};
 use crate::graph::spelling::is_joined_path;
 
 /// Maximum number of paths that one name is rewritten to; glob imports can form cycles.

@@ -3,7 +3,9 @@
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
-use super::{Call, CallKind, FlowOptions, Function, SourceError, SourceGraph};
+use raftlens_source::{Call, CallKind, Function, SourceError};
+
+use super::{FlowOptions, SourceGraph};
 use crate::call_tree::names::similar_names;
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
 

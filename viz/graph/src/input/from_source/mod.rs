@@ -69,7 +69,7 @@ impl SourceGraph {
     /// Fails if a path cannot be opened or contains no Rust. A file that fails to parse is not an
     /// error; it is listed in [`SourceGraph::left_out`].
     pub fn read(paths: &[PathBuf]) -> Result<SourceGraph, SourceError> {
-        raftlens_source::internal::read(paths, &Features::default())
+        raftlens_source::internal::read::read(paths, &Features::default())
             .map(|source| read::split(source).0)
     }
 }

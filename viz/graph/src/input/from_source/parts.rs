@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
+use raftlens_source::{Call, Function};
 use serde::Serialize;
 
+use super::SourceGraph;
 use super::cycles::{Dependencies, cycles};
 use super::flow::is_drawn;
-use super::{Call, Function, SourceGraph};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, Tone};
 use crate::graph::units::pluralize;
 

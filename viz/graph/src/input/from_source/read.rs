@@ -1,7 +1,7 @@
 //! Builds a [`SourceGraph`] from what `raftlens-source` reads.
 
-use raftlens_source::internal::Source;
 use raftlens_source::internal::outline::Outlines;
+use raftlens_source::internal::read::Source;
 
 use super::SourceGraph;
 

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::internal::operation_names::shape;
-use raftlens_model::internal::read_stages::StageRole;
+use raftlens_model::read_stages::StageRole;
 
 use super::contexts::{Arrivals, ContextId, ContextTree, Operation};
 use super::growth::TreeChart;

@@ -3,9 +3,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-#[cfg(feature = "source")]
-use raftlens_model::internal::pod_names::workload;
-use raftlens_model::internal::read_stages::StageRole;
+use raftlens_model::read_stages::StageRole;
 use raftlens_model::{Span, Value};
 
 use super::contexts::{ContextId, ContextTree, Operation};
@@ -13,9 +11,13 @@ use crate::call_tree::names::similar_names;
 use crate::call_tree::names::{CALLS, WILDCARDS, is_path_named, matches};
 use crate::graph::flow_graph::{FlowNode, NodeKind};
 use crate::graph::span_source::Placement;
+use crate::graph::spelling::{is_same_route, is_same_statement, letters};
+
+#[cfg(feature = "source")]
+use raftlens_model::internal::pod_names::workload;
+
 #[cfg(feature = "source")]
 use crate::graph::spelling::has_same_words;
-use crate::graph::spelling::{is_same_route, is_same_statement, letters};
 
 /// Maximum length of a node's title, in characters: half a page.
 const MAX_TITLE: usize = 60;

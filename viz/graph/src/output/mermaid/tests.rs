@@ -1,7 +1,7 @@
 //! Tests that the output conforms to the Mermaid grammar subset in use, for any label text.
 
 use super::*;
-use crate::internal::Chart;
+use crate::input::chart::Chart;
 use crate::{DrawOptions, FlowEdge, Format, draw};
 
 fn mermaid(graph: &FlowGraph) -> String {

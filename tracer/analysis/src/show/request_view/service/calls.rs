@@ -5,12 +5,12 @@ use std::ops::Range;
 
 use foldhash::fast::RandomState;
 use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::operation::operation_of;
 use raftlens_model::internal::operation_names::shape;
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, SpanKind};
 
 use crate::attribution::critical_path::CriticalPath;
-use crate::prepare::names::operation_of;
 use crate::stats::periods::{length, overlap};
 
 /// The attributes that name the peer of a client span, in the semantic conventions, best first.

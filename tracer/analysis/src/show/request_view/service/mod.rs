@@ -20,11 +20,11 @@ use raftlens_model::internal::view::SpanView as _;
 use super::wording::{capitalized, counted, trace};
 use super::{Emphasis, RequestView};
 use crate::analysis::one_trace::{Lead, RequestReasons};
-use crate::analysis::spans::TimeReason;
 use crate::analysis::{Analysis, Finding};
 use crate::attribution::critical_path::whole_path;
 use crate::prepare::clocks::{Clocks, node_name};
 use crate::results::finding::{ComponentPart, Pattern, ReasonKind};
+use crate::results::one_request::TimeReason;
 use calls::Calls;
 use focus::Focus;
 

@@ -2,8 +2,8 @@
 
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
-use raftlens_model::internal::read_stages::StageRole;
 use raftlens_model::internal::view::SpanView as _;
+use raftlens_model::read_stages::StageRole;
 use raftlens_model::{Span, WaitState};
 
 use super::Stores;

@@ -1,7 +1,7 @@
 //! Puts the stages and waits of a read or write on the lifelines where they took place.
 
 use raftlens_model::WaitState;
-use raftlens_model::internal::read_stages::StageRole;
+use raftlens_model::read_stages::StageRole;
 
 use super::Stores;
 use super::bars::StoreBar;

@@ -5,9 +5,9 @@ use opentelemetry_proto::tonic::common::v1::any_value::Value;
 use opentelemetry_proto::tonic::common::v1::{AnyValue, ArrayValue, KeyValue};
 use opentelemetry_proto::tonic::trace::v1::Span;
 use prost14::Message as _;
-use raftlens_formats::internal::format::enclosed::parts::first_part;
 use raftlens_model::SpanId;
-use raftlens_net::internal::receiver::sink::{Request, span_count};
+use raftlens_model::internal::parts::first_part;
+use raftlens_net::internal::receiver::{Request, span_count};
 
 use super::analysis::Found;
 use super::{Cause, Sampler};

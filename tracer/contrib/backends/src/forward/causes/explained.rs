@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use raftlens_analysis::internal::analysis::spans::is_read;
+use raftlens_analysis::internal::attribution::is_read;
 use raftlens_formats::internal::format::{Interner, enclosed, read_request};
 use raftlens_model::redact::Redaction;
 use raftlens_model::{SpanKind, TraceSet};

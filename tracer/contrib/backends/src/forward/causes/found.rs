@@ -5,7 +5,8 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::internal::analysis::spans::{RequestReasons, assemble, first_failure};
+use raftlens_analysis::internal::analysis::{RequestReasons, first_failure};
+use raftlens_analysis::internal::attribution::assemble;
 use raftlens_analysis::{Analysis, Class, Explanation, Finding, Place, Population, Request};
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, Status, TraceId, TraceSet};

@@ -15,11 +15,12 @@ use std::ops::Add;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use raftlens_net::internal::receiver::files::is_at;
-use raftlens_net::internal::receiver::sink::Request;
-pub(crate) use record::disk_bytes;
-use record::{HEADER_BYTES, Header};
+use raftlens_net::internal::receiver::{Request, is_at};
 use tokio::sync::Notify;
+
+use record::{HEADER_BYTES, Header};
+
+pub(crate) use record::disk_bytes;
 
 /// Maximum size at which a new segment is started, in bytes. Space is freed by whole segments, so
 /// a small queue uses an eighth of its limit instead.

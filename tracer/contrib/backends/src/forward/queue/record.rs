@@ -1,6 +1,7 @@
 //! Queue record format: a fixed-size header with a CRC-32, followed by the request as received.
 
-use raftlens_net::internal::receiver::sink::{Encoding, Request};
+use raftlens_net::internal::otlp::Encoding;
+use raftlens_net::internal::receiver::Request;
 
 /// Header size: body length, checksum, arrival time, span count and encoding.
 pub(super) const HEADER_BYTES: usize = 4 + 4 + 8 + 4 + 1;

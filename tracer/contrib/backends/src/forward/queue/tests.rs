@@ -2,7 +2,7 @@
 
 use std::fs::{self, OpenOptions};
 
-use raftlens_net::internal::receiver::sink::Encoding;
+use raftlens_net::internal::otlp::Encoding;
 
 use super::*;
 

@@ -1,6 +1,6 @@
 //! Finds the message, the time and the labels among the fields of a JSON object or a table row.
 
-use raftlens_formats::internal::format::time::timestamps::{LogTime, parse_time_field};
+use raftlens_formats::internal::format::{LogTime, parse_time_field};
 
 use super::Context;
 use super::labels::{Labels, Name};

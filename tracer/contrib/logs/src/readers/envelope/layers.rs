@@ -191,7 +191,7 @@ impl Layers {
             return self.partial_lines.push(PartialLine { labels, depth, text: text.into_owned() });
         }
 
-        let text = raftlens_formats::internal::format::parse::normalize::of_message(&text);
+        let text = raftlens_formats::internal::format::of_message(&text);
         let text = text.strip_suffix('\n').unwrap_or(&text);
         let Some((first, others)) = text.split_once('\n') else {
             return self.line(text, context, sink);

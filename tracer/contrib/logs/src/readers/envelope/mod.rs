@@ -28,7 +28,7 @@ mod truncated;
 mod unwrapper;
 mod wrapped;
 
-use raftlens_formats::internal::format::time::timestamps::LogTime;
+use raftlens_formats::internal::format::LogTime;
 
 pub(crate) use labels::Labels;
 pub(crate) use own_time::own_time;

@@ -1,6 +1,6 @@
 //! Finds the time that a program gave to its own line, as opposed to that of an envelope.
 
-use raftlens_formats::internal::format::time::timestamps::{LogTime, parse_timestamp};
+use raftlens_formats::internal::format::{LogTime, parse_timestamp};
 
 use super::begins_record;
 use crate::readers::syntax::line::time_of_record;

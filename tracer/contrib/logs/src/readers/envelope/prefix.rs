@@ -18,9 +18,7 @@
 use std::collections::HashSet;
 
 use foldhash::fast::RandomState;
-use raftlens_formats::internal::format::time::timestamps::{
-    LogTime, parse_timestamp, split_timestamp,
-};
+use raftlens_formats::internal::format::{LogTime, parse_timestamp, split_timestamp};
 
 use super::labels::Labels;
 

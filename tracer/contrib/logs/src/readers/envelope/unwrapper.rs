@@ -1,7 +1,7 @@
 //! Divides an input into lines, table rows and JSON values, chunk by chunk.
 
 use memchr::{memchr, memchr_iter};
-use raftlens_formats::internal::format::log_source::SkipCounts;
+use raftlens_formats::internal::format::SkipCounts;
 
 use super::document::{End, Index};
 use super::large::{LargeDocument, MAX_VALUE_BYTES};

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use raftlens_formats::internal::format::files::IN_ARCHIVE;
-use raftlens_formats::internal::format::node_spans::{FILE, INSTANCE, is_of_log, text};
+use raftlens_formats::internal::format::{FILE, IN_ARCHIVE, INSTANCE, text};
+use raftlens_model::conventions::is_of_log;
 use raftlens_model::{Attribute, Resource, TraceSet, Value, find};
 
 use crate::readers::envelope::Labels;

@@ -1,8 +1,8 @@
 //! Maps logged waits to functions of the documented read path, for its charts.
 
-use raftlens_formats::internal::format::node_spans::{is_of_log, text};
-use raftlens_model::conventions::FUNCTION;
-use raftlens_model::internal::StoreStep;
+use raftlens_formats::internal::format::text;
+use raftlens_model::conventions::{FUNCTION, is_of_log};
+use raftlens_model::internal::store_step::StoreStep;
 use raftlens_model::{Span, TraceSet};
 
 /// Returns one span for each logged step that corresponds to a function of the documented read

@@ -4,7 +4,8 @@
 use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::RandomState;
-use raftlens_formats::internal::format::node_spans::{INSTANCE, is_of_log};
+use raftlens_formats::internal::format::INSTANCE;
+use raftlens_model::conventions::is_of_log;
 use raftlens_model::{Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value, find};
 
 use crate::readers::messages::matcher::is_request_of_store;

@@ -20,9 +20,8 @@ use std::hash::{BuildHasher, Hash, Hasher};
 use std::mem;
 
 use foldhash::fast::RandomState;
-use raftlens_formats::internal::format::files::{IN_ARCHIVE, Overlap};
-use raftlens_formats::internal::format::node_spans::{EVENT, FILE, INSTANCE, MEMBER, is_of_log};
-use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_formats::internal::format::{EVENT, FILE, IN_ARCHIVE, INSTANCE, MEMBER, Overlap};
+use raftlens_model::conventions::{SERVICE_NAME, is_of_log};
 use raftlens_model::{ArcStr, NodeEvent, Resource, Span, TraceId, TraceSet, Value, find};
 
 use crate::readers::messages::schema::EventKind;

@@ -1,6 +1,6 @@
 //! The state of log files that are read together.
 
-use raftlens_formats::internal::format::files::{FileList, FileSet, Overlap};
+use raftlens_formats::internal::format::{FileList, FileSet, Overlap};
 use raftlens_model::TraceSet;
 
 use super::file_names::NodeNames;

@@ -4,11 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_formats::internal::format::time::timestamps::parse_duration;
+use raftlens_formats::internal::format::{moment_ns, parse_duration};
 use serde_json::Value;
 
 use super::traces::{LONG_RUNNING, OpenTrace};
-use crate::readers::moment_ns;
 
 /// The API server's own threshold for latency annotations, in nanoseconds.
 const SLOW_FROM_NS: u64 = 500_000_000;

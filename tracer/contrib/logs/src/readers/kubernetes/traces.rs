@@ -9,9 +9,10 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_formats::internal::format::node_spans::{KUBERNETES, id_of, number, resource, text};
-use raftlens_formats::internal::format::time::timestamps::{
-    parse_duration, parse_timestamp, year_of,
+use raftlens_formats::internal::calendar::year_of;
+use raftlens_formats::internal::format::node_spans::number;
+use raftlens_formats::internal::format::{
+    KUBERNETES, id_of, parse_duration, parse_timestamp, resource, text,
 };
 use raftlens_model::{ArcStr, Span, SpanId, SpanKind, Status, TraceId, TraceSet, WaitState};
 
@@ -435,7 +436,9 @@ impl Traces {
             number("log.line", open.line),
             text("request", open.detail),
         ];
-        root.attributes.extend(open.audit_id.map(|id| text(details::AUDIT_ID, id)));
+        root.attributes.extend(
+            open.audit_id.map(|id| text(raftlens_model::internal::view::LOGGED_AUDIT_ID, id)),
+        );
         root.attributes.extend(open.keys.map(|keys| number("engine.keys", keys)));
         root.attributes.extend(open.bytes.map(|bytes| number("response.bytes", bytes)));
         root.attributes.extend(open.webhook.map(|(_, name)| text(details::WEBHOOK, name)));

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_model::internal::StoreStep;
+use raftlens_model::internal::store_step::StoreStep;
 use raftlens_model::{NodeEvent, WaitState};
 use serde::Deserialize;
 

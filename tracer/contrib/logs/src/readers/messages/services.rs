@@ -1,6 +1,6 @@
 //! The service names that the readers treat specially, and their rank.
 
-use raftlens_formats::internal::format::node_spans::KUBERNETES;
+use raftlens_formats::internal::format::KUBERNETES;
 use raftlens_metrics::readers::{CONTAINER, HOST, PROCESS};
 
 /// The service names of etcd, and of TiDB's Placement Driver, which embeds it.

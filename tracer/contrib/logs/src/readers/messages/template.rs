@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use raftlens_formats::internal::format::time::timestamps::parse_duration;
+use raftlens_formats::internal::format::parse_duration;
 
 use super::schema::{Field, SchemaStep, Store};
 use crate::readers::syntax::brackets::Pair;

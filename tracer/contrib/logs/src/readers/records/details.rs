@@ -1,10 +1,11 @@
 //! The annotations that only reports use: quoted messages, unrecognized warnings and the like.
 
-use raftlens_formats::internal::format::node_spans::EVENT;
+use raftlens_formats::internal::format::EVENT;
+use raftlens_model::{Span, TraceSet, Value};
 
 use crate::readers::messages::schema::EventKind;
+
 pub use raftlens_model::internal::view::LOGGED_AUDIT_ID as AUDIT_ID;
-use raftlens_model::{Span, TraceSet, Value};
 
 /// The common prefix of the detail attributes.
 pub const PREFIX: &str = "log.detail.";
@@ -47,7 +48,7 @@ pub const FROM_CLIENT: &str = " from client ";
 /// Removes the attributes `log.detail.*` and the spans that only annotate a log, which leaves the
 /// requests and events. Exports use it, so that their content is the same in every version.
 pub fn strip_details(traces: &mut TraceSet) {
-    if !traces.resources.iter().any(crate::readers::is_of_log) {
+    if !traces.resources.iter().any(raftlens_model::conventions::is_of_log) {
         return;
     }
     traces.spans.retain(|span| !is_annotation(span));

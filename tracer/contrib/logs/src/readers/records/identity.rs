@@ -1,7 +1,7 @@
 //! Identifies the node that logged a line by the ids and names in the lines. A source without labels
 //! may hold the logs of several nodes, concatenated or interleaved.
 
-use raftlens_formats::internal::format::node_spans::{RELEASES, resource, text};
+use raftlens_formats::internal::format::{RELEASES, resource, text};
 use raftlens_model::TraceSet;
 
 use super::details::UNIDENTIFIED_MEMBER;

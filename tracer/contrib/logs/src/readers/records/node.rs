@@ -4,7 +4,8 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::mem;
 
-use raftlens_formats::internal::format::time::timestamps::parse_duration;
+use raftlens_formats::internal::format::parse_duration;
+use raftlens_model::TraceSet;
 
 use super::details::{IMPLIED, SELF};
 use super::identity::Identity;
@@ -12,8 +13,8 @@ use super::request::{Request, Round};
 use super::spans;
 use crate::readers::messages::schema::{EventKind, Field, Kind, Message, MessageKind, Store};
 use crate::readers::messages::template::Values;
+
 pub(crate) use raftlens_model::NodeEvent;
-use raftlens_model::TraceSet;
 
 /// The tag of a message that times a loop, around a request that may have a line of its own.
 const ENCLOSES: &str = "encloses";

@@ -2,9 +2,9 @@
 
 use std::borrow::Cow;
 
-use raftlens_formats::internal::format::time::timestamps::parse_duration;
+use raftlens_formats::internal::format::{moment_ns, parse_duration};
 use raftlens_model::Attribute;
-use raftlens_model::internal::StoreStep;
+use raftlens_model::internal::store_step::StoreStep;
 use raftlens_model::internal::text::byte_prefix;
 
 use super::details::FROM_CLIENT;
@@ -12,7 +12,6 @@ use super::node::Entry;
 use crate::readers::messages::schema::{EventKind, Field, Kind, Number, SchemaStep, Store};
 use crate::readers::messages::services::ETCD;
 use crate::readers::messages::template::Values;
-use crate::readers::moment_ns;
 use crate::readers::syntax::json;
 
 /// Two lines describe one request if their durations and end times agree within this many

@@ -3,7 +3,8 @@
 use std::collections::VecDeque;
 use std::mem;
 
-use raftlens_formats::internal::format::node_spans::{EVENT, TOOK, id_of, number, shared, text};
+use raftlens_formats::internal::format::node_spans::number;
+use raftlens_formats::internal::format::{EVENT, TOOK, id_of, shared, text};
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, TraceId, TraceSet, WaitState};
 

@@ -3,8 +3,7 @@
 
 use std::borrow::Cow;
 
-use raftlens_formats::internal::format::node_spans::KUBERNETES;
-use raftlens_formats::internal::format::time::timestamps::LogTime;
+use raftlens_formats::internal::format::{KUBERNETES, LogTime};
 use raftlens_model::{NodeEvent, TraceSet};
 
 use super::program::{Program, Role};

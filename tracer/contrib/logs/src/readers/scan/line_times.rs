@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use raftlens_formats::internal::format::time::timestamps::LogTime;
+use raftlens_formats::internal::format::LogTime;
 
 /// The times of the lines that were not read yet, by their 1-based number.
 #[derive(Default)]

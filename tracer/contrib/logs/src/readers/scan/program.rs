@@ -1,7 +1,7 @@
 //! Decides which program wrote a log: by its start-up lines, its callers and its container's name.
 
 use memchr::memmem;
-use raftlens_formats::internal::format::node_spans::KUBERNETES;
+use raftlens_formats::internal::format::KUBERNETES;
 use raftlens_metrics::readers as metrics;
 
 use super::line_times::LineTimes;

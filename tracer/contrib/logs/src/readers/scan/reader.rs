@@ -1,7 +1,6 @@
 //! Scans the log of one source, chunk by chunk, for the lines that have a known message.
 
-use raftlens_formats::internal::format::log_source::SkipCounts;
-use raftlens_formats::internal::format::time::timestamps::LogTime;
+use raftlens_formats::internal::format::{LogTime, SkipCounts};
 use raftlens_metrics::readers::Samples;
 use raftlens_model::TraceSet;
 

@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 
 use aho_corasick::AhoCorasick;
-use raftlens_formats::internal::format::time::timestamps::parse_timestamp;
+use raftlens_formats::internal::format::parse_timestamp;
 
 use super::line_times::LineTimes;
 use super::templates::{Templates, Warning};

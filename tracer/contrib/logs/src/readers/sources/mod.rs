@@ -16,11 +16,9 @@ mod source;
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::log_source::SkipCounts;
-use raftlens_formats::internal::format::notice_collector::LineCounts;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::reader::Reader;
+use raftlens_formats::internal::format::{
+    Builder, Chunk, LineCounts, Reader, SkipCounts, year_after,
+};
 use raftlens_model::TraceSet;
 use raftlens_model::internal::fault::{Fault, Parsed};
 
@@ -28,7 +26,7 @@ use crate::readers::envelope::paths::container_of;
 use crate::readers::envelope::{
     EnvelopeRecord, Framing, Sink, Unwrapper, Wrapping, begins_record, has_structure,
 };
-use crate::readers::{LogReader, Program, own_time, year_after};
+use crate::readers::{LogReader, Program, own_time};
 use registry::Registry;
 
 pub(super) use source::{SpanReader, has_span_sign};

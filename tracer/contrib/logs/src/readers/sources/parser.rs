@@ -2,17 +2,15 @@
 
 use std::mem;
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::log_source::{LogSource, SkipCounts};
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::parse::ids::foreign_trace_id;
-use raftlens_formats::internal::format::reader::Reader;
-use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_formats::internal::format::{
+    Builder, Chunk, LogSource, Reader, SkipCounts, foreign_trace_id,
+};
+use raftlens_model::conventions::{SERVICE_NAME, is_of_log};
 use raftlens_model::{Attribute, Resource, TraceSet, Value, find};
 
 use super::queue::QueueEntry;
+use crate::readers::LogReader;
 use crate::readers::details::{LABEL, YEAR_ASSUMED};
-use crate::readers::{LogReader, is_of_log};
 
 const INSTANCE: &str = "service.instance.id";
 /// The number of spans after which a reader of spans is asked for a batch.

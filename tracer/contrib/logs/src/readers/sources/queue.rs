@@ -3,8 +3,10 @@
 use std::cmp::Ordering;
 use std::collections::VecDeque;
 
+use raftlens_formats::internal::format::LogTime;
+
 use crate::readers::envelope::EnvelopeRecord;
-use crate::readers::{LogTime, own_time};
+use crate::readers::own_time;
 
 /// One line.
 pub(super) struct QueueEntry {

@@ -5,13 +5,11 @@ use std::collections::{HashMap, HashSet, VecDeque};
 
 use foldhash::fast::RandomState;
 use raftlens_formats::internal::calendar::year_of;
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::log_source::LogSource;
-use raftlens_formats::internal::format::notice::Notice;
+use raftlens_formats::internal::format::{Builder, LogSource, Notice, year_after};
 
 use super::source::{BLOCK_BYTES, NO_YEAR, Setting, Source, SpanReader};
 use crate::readers::envelope::{EnvelopeRecord, Labels, Sink};
-use crate::readers::{own_time, year_after};
+use crate::readers::own_time;
 
 /// Maximum number of sources: the pods of a large cluster. Further ones count as one without labels.
 const MAX_SOURCES: usize = 50_000;

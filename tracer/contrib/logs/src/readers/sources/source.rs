@@ -4,9 +4,7 @@ use std::sync::LazyLock;
 
 use memchr::memmem::Finder;
 use raftlens_formats::internal::calendar::year_of;
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::log_source::LogSource;
-use raftlens_formats::internal::format::reader::Reader;
+use raftlens_formats::internal::format::{Builder, LogSource, Reader};
 
 use super::parser::{Format, Names, Parser};
 use super::queue::{Queue, QueueEntry};

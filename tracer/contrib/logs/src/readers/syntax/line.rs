@@ -2,9 +2,7 @@
 
 use std::borrow::Cow;
 
-use raftlens_formats::internal::format::time::timestamps::{
-    LogTime, parse_time_field, parse_timestamp,
-};
+use raftlens_formats::internal::format::{LogTime, parse_time_field, parse_timestamp};
 
 use super::brackets::Pair;
 use super::json::JsonFields;

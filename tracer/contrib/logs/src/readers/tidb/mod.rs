@@ -18,19 +18,19 @@ pub(super) mod statement;
 mod store_request;
 
 use memchr::memchr_iter;
+use raftlens_formats::internal::format::{SkipCounts, parse_time_field};
+use raftlens_model::{NodeEvent, TraceSet};
 
 use crate::readers::records::identity::Identity;
 use crate::readers::records::node::EventRecord;
 use crate::readers::syntax::brackets::Pair;
 use fields::Field;
-pub(crate) use plan::{PlanReader, is_plan};
-use raftlens_formats::internal::format::log_source::SkipCounts;
-use raftlens_formats::internal::format::time::timestamps::parse_time_field;
-use raftlens_model::{NodeEvent, TraceSet};
-
 use record::{Record, continues, next_statement, take_fields};
-pub(crate) use rows::{RowsReader, are_rows};
 use spans::{ReaderState, Slowest, Stores};
+
+pub(crate) use plan::{PlanReader, is_plan};
+
+pub(crate) use rows::{RowsReader, are_rows};
 
 /// Service name of TiDB.
 const SERVICE: &str = "TiDB";

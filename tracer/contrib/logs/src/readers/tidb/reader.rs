@@ -1,9 +1,7 @@
 //! Reader adapter for TiDB's slow log; [`tidb`](crate::readers::tidb) converts its statements to
 //! spans.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::reader::Reader;
+use raftlens_formats::internal::format::{Builder, Chunk, Reader};
 use raftlens_model::TraceSet;
 use raftlens_model::internal::fault::{Fault, Parsed};
 

@@ -1,7 +1,7 @@
 //! Parses one slow log record into its fields. A line may hold several fields.
 
 use memchr::memchr;
-use raftlens_formats::internal::format::time::timestamps::parse_duration;
+use raftlens_formats::internal::format::parse_duration;
 
 use super::details::enclosed_bytes;
 use super::fields::Field;

@@ -17,7 +17,7 @@
 //! Each step is a timer less those within it. Where a version lacks the inner timer, the step says that it is
 //! undivided. All timers are sums over the requests, so they are scaled if they exceed the time that passed.
 
-use raftlens_model::internal::StoreStep;
+use raftlens_model::internal::store_step::StoreStep;
 
 /// A sum may exceed the time that passed by 1/N without being called scaled: TiDB rounds to two or three digits.
 const ROUNDING_DIVISOR: u64 = 20;

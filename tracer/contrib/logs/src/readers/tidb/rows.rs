@@ -3,7 +3,7 @@
 
 use memchr::memchr;
 use raftlens_formats::internal::delimited::row;
-use raftlens_formats::internal::format::log_source::SkipCounts;
+use raftlens_formats::internal::format::SkipCounts;
 use raftlens_model::TraceSet;
 
 use super::fields::Field;

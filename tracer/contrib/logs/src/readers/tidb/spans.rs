@@ -1,9 +1,10 @@
 //! Builds the trace of a statement: a root span, one child per phase, and below those the work of
 //! the stores, each store as its own service.
 
-use raftlens_formats::internal::format::node_spans::{id_of, number, resource, shared, text};
-use raftlens_model::internal::StoreStep;
+use raftlens_formats::internal::format::node_spans::number;
+use raftlens_formats::internal::format::{id_of, resource, shared, text};
 use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::store_step::StoreStep;
 use raftlens_model::internal::text::byte_prefix;
 use raftlens_model::{ArcStr, Attribute, Span, SpanId, SpanKind, Status, TraceSet};
 

@@ -7,7 +7,7 @@
 mod read;
 mod write;
 
-use raftlens_model::internal::StoreStep;
+use raftlens_model::internal::store_step::StoreStep;
 
 use super::fields::Field;
 use super::plan::{Operator, Plan, Reader};

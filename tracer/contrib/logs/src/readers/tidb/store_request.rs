@@ -1,7 +1,7 @@
 //! Single store requests, which TiDB logs separately from their statements:
 //! `[TIME_COP_PROCESS] resp_time:2.4s txnStartTS:4 region_id:9 store_addr:10.0.0.1:20160 kv_process_ms:2426`.
 
-use raftlens_formats::internal::format::time::timestamps::parse_duration;
+use raftlens_formats::internal::format::parse_duration;
 
 use super::fields::Field;
 use super::record::Record;

@@ -4,11 +4,11 @@ use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
 use raftlens_model::conventions::is_of_log;
-use raftlens_model::internal::view::SpanView;
+use raftlens_model::internal::view::{LOGGED_AUDIT_ID as AUDIT_ID, SpanView};
 use raftlens_model::{ArcStr, Span, SpanId, TraceId, TraceSet, Value};
 
 use super::joined::{HELD_MAX, is_server_span};
-use crate::readers::details::{AUDIT_ID, TAG, WEBHOOK};
+use crate::readers::details::{TAG, WEBHOOK};
 
 /// The details of one request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

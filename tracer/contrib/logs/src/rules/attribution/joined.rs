@@ -13,12 +13,8 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::internal::attribution::SpanKey;
-use raftlens_analysis::internal::attribution::raft::attribution::{Attribution, Share};
-use raftlens_analysis::internal::attribution::raft::facts::Facts;
-use raftlens_analysis::internal::attribution::raft::logged::Logged;
-use raftlens_analysis::internal::results::evidence::NodeName;
-use raftlens_analysis::internal::results::stores::{ETCD, HASHICORP};
+use raftlens_analysis::internal::attribution::{Attribution, Facts, Logged, Share, SpanKey};
+use raftlens_analysis::internal::results::{ETCD, HASHICORP, NodeName};
 use raftlens_model::conventions::is_of_log;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::sketch::Sketch;

@@ -6,12 +6,10 @@ pub(crate) mod statements;
 pub(crate) mod waits;
 
 pub(crate) use crate::readers::is_api_server;
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::facts::Facts;
-use raftlens_analysis::internal::attribution::raft::logged::Logged;
-use raftlens_analysis::internal::results::evidence::{Evidence, NodeName};
-use raftlens_analysis::internal::results::stores::{ETCD, PD, TIDB};
-use raftlens_analysis::internal::results::wait_labels::{STORAGE_CALL, wait_label};
+use raftlens_analysis::internal::attribution::{Attribution, Facts, Logged};
+use raftlens_analysis::internal::results::{
+    ETCD, Evidence, NodeName, PD, STORAGE_CALL, TIDB, wait_label,
+};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, Value, WaitState, find};

@@ -1,10 +1,9 @@
 //! Divides the time of a logged request among its waits, and keeps those with their evidence.
 
-use raftlens_analysis::internal::attribution::raft::attribution::Share;
-use raftlens_analysis::internal::attribution::raft::logged::{Logged, LoggedWait, LoggedWaits};
-use raftlens_analysis::internal::results::stores::TIDB;
-use raftlens_model::internal::StoreStep;
+use raftlens_analysis::internal::attribution::{Logged, LoggedWait, LoggedWaits, Share};
+use raftlens_analysis::internal::results::TIDB;
 use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::store_step::StoreStep;
 use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, WaitState};
 
@@ -122,7 +121,10 @@ impl<S: SpanSet> Divider<'_, '_, S> {
                 from_ns,
                 ns: own_ns,
                 store: store
-                    .map(|store| super::NodeName::from_resource(Some(store)).name)
+                    .map(|store| {
+                        raftlens_analysis::internal::results::NodeName::from_resource(Some(store))
+                            .name
+                    })
                     .unwrap_or_default(),
                 region: span.number(Key::Region).or(self.region),
                 line: span.number(Key::LogLine).unwrap_or(0),

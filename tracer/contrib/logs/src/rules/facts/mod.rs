@@ -8,9 +8,8 @@ mod steps;
 
 use std::cmp::Reverse;
 
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::results::log_facts::{Burst, LogFacts};
-use raftlens_analysis::internal::results::stores::KUBERNETES;
+use raftlens_analysis::internal::attribution::Attribution;
+use raftlens_analysis::internal::results::{Burst, KUBERNETES, LogFacts};
 use raftlens_model::NodeEvent;
 
 use super::cluster::Logs;

@@ -3,13 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::logged::Logged;
-use raftlens_analysis::internal::results::log_facts::{
-    BURST_GAP_NS, Burst, LoggedError, SlowOperations, dated_hull,
+use raftlens_analysis::internal::attribution::{Attribution, Logged};
+use raftlens_analysis::internal::results::{
+    BURST_GAP_NS, Burst, LoggedError, SlowOperations, StatementTimes, TIDB, dated_hull,
 };
-use raftlens_analysis::internal::results::statement::StatementTimes;
-use raftlens_analysis::internal::results::stores::TIDB;
 use raftlens_analysis::internal::stats::periods::{Period, hull};
 use raftlens_model::ArcStr;
 use raftlens_model::sketch::Sketch;

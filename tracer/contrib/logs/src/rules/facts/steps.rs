@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::logged::Logged;
-use raftlens_analysis::internal::results::log_facts::StepTime;
-use raftlens_analysis::internal::results::wait_labels::STORAGE_CALL;
+use raftlens_analysis::internal::attribution::{Attribution, Logged};
+use raftlens_analysis::internal::results::{STORAGE_CALL, StepTime};
 use raftlens_model::ArcStr;
 
 use crate::rules::attribution::waits::LoggedWaitExt as _;

@@ -9,14 +9,10 @@ mod startup;
 
 pub(super) use crate::rules::hashicorp::startup::drop_startup_events;
 
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::logged::{EVENT, Logged};
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::attribution::{Attribution, EVENT, Logged};
 use raftlens_analysis::internal::detect::causality::size_by_time;
-use raftlens_analysis::internal::results::causality::Outcome;
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::evidence::Evidence;
-use raftlens_analysis::internal::results::logs::Diagnosis;
-use raftlens_analysis::internal::results::stores::HASHICORP;
+use raftlens_analysis::internal::results::{Diagnosis, Evidence, HASHICORP, Outcome};
 use raftlens_analysis::internal::stats::periods::overlap;
 use raftlens_model::NodeEvent;
 use raftlens_model::internal::duration::write_duration;

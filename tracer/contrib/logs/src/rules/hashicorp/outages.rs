@@ -7,9 +7,8 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::evidence::Evidence;
-use raftlens_analysis::internal::results::logs::Diagnosis;
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::results::{Diagnosis, Evidence};
 use raftlens_model::NodeEvent::{self, LostLeader, LostPeer, LostQuorum, NewLeader};
 use raftlens_model::internal::duration::write_duration;
 

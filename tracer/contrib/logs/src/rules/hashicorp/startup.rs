@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_analysis::internal::results::stores::HASHICORP;
+use raftlens_analysis::internal::results::HASHICORP;
 use raftlens_model::{ArcStr, NodeEvent};
 
 use super::nodes;

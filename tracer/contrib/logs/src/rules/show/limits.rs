@@ -1,6 +1,6 @@
 //! How much of each part a report on logs shows, so that it fits one screen.
 
-use raftlens_analysis::internal::show::text::causes::BRIEF_ROWS;
+use raftlens_analysis::internal::show::causes::BRIEF_ROWS;
 
 /// The maximum number of each kind of item.
 #[derive(Clone, Copy)]

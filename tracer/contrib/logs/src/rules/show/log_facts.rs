@@ -4,15 +4,16 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use raftlens_analysis::internal::analysis::figures::{LogFacts, SlowOperations, WarningGroup};
-use raftlens_analysis::internal::results::budget::BudgetRow;
-use raftlens_analysis::internal::results::dates::{is_dated, yearless_range};
-use raftlens_analysis::internal::results::figures::{count, date, duration, whole_percent};
-use raftlens_analysis::internal::results::parts::{MOST_PARTS, parts};
+use raftlens_analysis::BudgetRow;
+use raftlens_analysis::internal::results::figures::{count, date, whole_percent};
+use raftlens_analysis::internal::results::{
+    LogFacts, MOST_PARTS, SlowOperations, WarningGroup, is_dated, parts, yearless_range,
+};
+use raftlens_analysis::internal::show::add_statement_rows;
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::{Document, Table};
-use raftlens_analysis::internal::show::statement_rows::add_statement_rows;
 use raftlens_model::ArcStr;
+use raftlens_model::internal::duration::write_duration as duration;
 
 use super::limits::Limits;
 use crate::readers::KUBERNETES_CLIENT;

@@ -2,14 +2,11 @@
 
 use std::ops::Range;
 
-use raftlens_analysis::internal::analysis::{Analysis, Request};
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::prepare::names::service_of;
-use raftlens_analysis::internal::show::request_view::wording::timed;
-use raftlens_analysis::internal::show::request_view::{
-    ActivationKind, Label, MessageKind, RequestView,
-};
+use raftlens_analysis::internal::attribution::Attribution;
+use raftlens_analysis::internal::prepare::service_of;
+use raftlens_analysis::internal::show::{ActivationKind, Label, MessageKind, RequestView, timed};
 use raftlens_analysis::internal::stats::periods::overlap;
+use raftlens_analysis::{Analysis, Request};
 use raftlens_model::WaitState;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::SpanView as _;

@@ -4,23 +4,14 @@
 
 use std::ops::Range;
 
-use raftlens_analysis::internal::analysis::{Analysis, Explanation, Request};
-use raftlens_analysis::internal::attribution::raft::attribution::Attribution;
-use raftlens_analysis::internal::attribution::raft::logged::Logged;
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::evidence::Evidence;
-use raftlens_analysis::internal::results::finding::Finding;
-use raftlens_analysis::internal::results::place::Place;
-use raftlens_analysis::internal::results::statement::StatementRow;
-use raftlens_analysis::internal::show::request_view::LABEL_DIVISOR;
-use raftlens_analysis::internal::show::request_view::MAX_LIFELINES;
-use raftlens_analysis::internal::show::request_view::wording::{
-    NOT_SLOW, capitalized, strength, timed, trace, verdict_title,
-};
-use raftlens_analysis::internal::show::request_view::{
-    ActivationKind, Emphasis, Label, MessageKind, RequestView,
+use raftlens_analysis::internal::attribution::{Attribution, Logged};
+use raftlens_analysis::internal::results::{Evidence, StatementRow};
+use raftlens_analysis::internal::show::{
+    ActivationKind, Emphasis, LABEL_DIVISOR, Label, MAX_LIFELINES, MessageKind, NOT_SLOW,
+    RequestView, capitalized, strength, timed, trace, verdict_title,
 };
 use raftlens_analysis::internal::stats::periods::{hull, length, overlap};
+use raftlens_analysis::{Analysis, Cause, Explanation, Finding, Place, Request};
 use raftlens_model::WaitState;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
@@ -392,9 +383,8 @@ fn draw_events(sequence: &mut RequestView, lines: &[&Evidence], place: Option<us
     let window = sequence.time_ns.clone();
     let mut is_marked = false;
     for line in lines.iter().filter(|line| line.has_line()).take(MAX_EVENTS) {
-        let is_node = |node: &raftlens_analysis::internal::show::request_view::Lifeline| {
-            node.name == *line.node.name
-        };
+        let is_node =
+            |node: &raftlens_analysis::internal::show::Lifeline| node.name == *line.node.name;
         let Some(lifeline) = sequence.lifelines.iter().position(is_node) else { continue };
         let time_ns = time_of(line, logs);
         let when = if time_ns.end < window.start {

@@ -1,9 +1,8 @@
 //! Fits the section on logs and metrics into the text report.
 
-use raftlens_analysis::internal::results::cause_table::Section;
-use raftlens_analysis::internal::results::finding::Finding;
 use raftlens_analysis::internal::show::document::Document;
-use raftlens_analysis::internal::show::text::{SCREEN_LINES, Text};
+use raftlens_analysis::internal::show::{SCREEN_LINES, Text};
+use raftlens_analysis::{Finding, Section};
 
 use super::limits::Limits;
 use super::text;

@@ -1,9 +1,10 @@
 //! The account that a report on logs gives of its input: the nodes, and the lines of each source.
 
-use raftlens_analysis::internal::analysis::figures::{DateStyle, LogReport, LogSource};
 use raftlens_analysis::internal::results::figures::count;
+use raftlens_analysis::internal::results::{DateStyle, LogReport};
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::{Document, Table};
+use raftlens_formats::internal::format::LogSource;
 use raftlens_model::ArcStr;
 
 use crate::readers::{KUBERNETES_CLIENT, UNKNOWN_PROGRAM};

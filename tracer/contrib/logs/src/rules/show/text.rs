@@ -4,24 +4,19 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::slice;
 
-use raftlens_analysis::internal::analysis::Section;
-use raftlens_analysis::internal::analysis::figures::{
-    DigestTotals, Example, GroupBy, LogFinding, LogReport, Occurrence, RecordKind,
+use raftlens_analysis::internal::results::figures::{GroupBy, count, share, time_of_day_ms};
+use raftlens_analysis::internal::results::{
+    DigestTotals, Evidence, Example, LogFinding, LogReport, Occurrence, RecordKind, STORAGE_CALL,
+    SlowestRequest, is_dated, wait_label,
 };
-use raftlens_analysis::internal::analysis::options::Options;
-use raftlens_analysis::internal::results::dates::is_dated;
-use raftlens_analysis::internal::results::evidence::Evidence;
-use raftlens_analysis::internal::results::figures::{count, duration, share, time_of_day_ms};
-use raftlens_analysis::internal::results::finding::Finding;
-use raftlens_analysis::internal::results::logs::SlowestRequest;
-use raftlens_analysis::internal::results::wait_labels::{STORAGE_CALL, wait_label};
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::{Document, Table};
-use raftlens_analysis::internal::show::incident::IncidentList;
-use raftlens_analysis::internal::show::text::{
-    Text, causes, changes, details, findings, read_budget,
+use raftlens_analysis::internal::show::{
+    IncidentList, Text, causes, changes, details, findings, read_budget,
 };
+use raftlens_analysis::{Finding, Options, Section};
 use raftlens_model::WaitState;
+use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_model::internal::text::truncated;
 use raftlens_model::sketch::Sketch;
 
@@ -508,7 +503,9 @@ fn request_text(example: &Example, max_chars: usize) -> Option<String> {
 fn evidence_table(lines: &[Evidence], is_dated: bool) -> Table {
     let mut table = Table::new([("", Left), ("", Left)]);
     for line in lines {
-        let time = if is_dated && self::is_dated(&(line.time_ns..line.time_ns)) {
+        let time = if is_dated
+            && raftlens_analysis::internal::results::is_dated(&(line.time_ns..line.time_ns))
+        {
             time_of_day_ms(line.time_ns)
         } else {
             String::new()

@@ -1,7 +1,6 @@
 //! Finds and cites the events that the stores logged around a request's wait.
 
-use raftlens_analysis::internal::results::evidence::Evidence;
-use raftlens_analysis::internal::results::stores::TIKV;
+use raftlens_analysis::internal::results::{Evidence, TIKV};
 use raftlens_model::NodeEvent;
 use raftlens_model::internal::duration::write_duration;
 

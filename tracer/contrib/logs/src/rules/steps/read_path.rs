@@ -1,8 +1,8 @@
 //! Rules for waits on the Raft read path: `async_snapshot` in TiKV, and ReadIndex and apply wait in
 //! TiFlash.
 
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::logs::Diagnosis;
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::results::Diagnosis;
 use raftlens_model::NodeEvent;
 
 use super::Case;

@@ -2,8 +2,8 @@
 //! delays, such as the leader's heartbeats. A paused process delays the same, and one that is paused during
 //! an fsync even logs that as slow.
 
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::logs::Diagnosis;
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::results::Diagnosis;
 use raftlens_model::NodeEvent;
 
 use super::{EVIDENCE_MARGIN_NS, VerdictCase};

@@ -1,7 +1,7 @@
 //! Rules for leadership and membership: elections, restarts, members that are cut off, and new voters.
 
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::logs::Diagnosis;
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::results::Diagnosis;
 use raftlens_model::NodeEvent;
 use raftlens_model::internal::duration::write_duration;
 

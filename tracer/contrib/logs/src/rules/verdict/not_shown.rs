@@ -1,8 +1,7 @@
 //! Says where a request waited if no rule shows why.
 
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::evidence::Evidence;
-use raftlens_analysis::internal::results::logs::Diagnosis;
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::results::{Diagnosis, Evidence};
 use raftlens_model::{NodeEvent, WaitState};
 
 use super::VerdictCase;

@@ -1,8 +1,8 @@
 //! Rules for a stalled process, which its ReadIndex retry timer reveals: neither a disk nor a peer can
 //! make that timer late.
 
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::logs::Diagnosis;
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::results::Diagnosis;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::{NodeEvent, WaitState};
 

@@ -1,7 +1,7 @@
 //! Rules for work on the data: the request's own, and the node's maintenance that blocked it.
 
-use raftlens_analysis::internal::results::cause::Cause;
-use raftlens_analysis::internal::results::logs::Diagnosis;
+use raftlens_analysis::Cause;
+use raftlens_analysis::internal::results::Diagnosis;
 use raftlens_model::{NodeEvent, WaitState};
 
 use super::{MOMENT_NS, VerdictCase};

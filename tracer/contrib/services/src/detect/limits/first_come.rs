@@ -9,7 +9,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use raftlens_analysis::internal::stats::significance::ln_normal_tail;
+use raftlens_analysis::internal::stats::ln_normal_tail;
 use raftlens_analysis::internal::tuning::TUNING;
 
 use super::{Queue, SLOTS_MAX, Usage};

@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use raftlens_analysis::internal::stats::significance::ln_binomial_tail;
+use raftlens_analysis::internal::stats::ln_binomial_tail;
 use raftlens_analysis::internal::tuning::TUNING;
 
 use super::{Queue, Usage, by_end};

@@ -19,14 +19,14 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::internal::attribution::path_breakdown::PathBreakdown;
-use raftlens_analysis::internal::prepare::attributes::{AttributeIds, NONE, ResourceIds};
-use raftlens_analysis::internal::prepare::called_systems::CalledSystem;
-use raftlens_analysis::internal::prepare::names::service_of;
-use raftlens_analysis::internal::results::finding::Pattern;
+use raftlens_analysis::Pattern;
+use raftlens_analysis::internal::attribution::PathBreakdown;
+use raftlens_analysis::internal::prepare::{
+    AttributeIds, CalledSystem, NONE, ResourceIds, service_of,
+};
 use raftlens_analysis::internal::stats::periods::ends_before;
 use raftlens_analysis::internal::tuning::TUNING;
-use raftlens_formats::internal::threads::Threads;
+use raftlens_formats::Threads;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::{SpanKind, TraceId};
 

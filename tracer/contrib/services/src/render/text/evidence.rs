@@ -1,6 +1,6 @@
 //! The lines of evidence below the headline of a finding.
 
-use raftlens_analysis::internal::results::finding::{Finding, Pattern, ReasonKind};
+use raftlens_analysis::{Finding, Pattern, ReasonKind};
 use raftlens_model::internal::duration::write_duration;
 
 use super::{Text, list, percent, place, time};

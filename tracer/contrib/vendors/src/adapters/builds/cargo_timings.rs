@@ -1,11 +1,8 @@
 //! Reads the HTML report of `cargo build --timings`, which embeds its data as JSON.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::parse::loose::LenientParser;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::reader::Reader;
-use raftlens_formats::internal::format::time::Unit;
+use raftlens_formats::internal::format::{
+    Builder, Chunk, InputPrefix, LenientParser, Reader, Unit,
+};
 use raftlens_model::internal::fault::{Fault, Parsed};
 use raftlens_model::{Attribute, Value, find};
 

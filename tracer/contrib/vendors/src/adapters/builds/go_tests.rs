@@ -3,15 +3,10 @@
 
 use std::collections::HashMap;
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::builder::span_parts::new_span;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::parse::ids::{fnv1a_128, foreign_span_id};
-use raftlens_formats::internal::format::parse::loose::LenientParser;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::reader::{Reader, advance_by_lines};
-use raftlens_formats::internal::format::time::Unit;
-use raftlens_formats::internal::format::time::values::timestamp;
+use raftlens_formats::internal::format::{
+    Builder, Chunk, InputPrefix, LenientParser, Reader, Unit, advance_by_lines, fnv1a_128,
+    foreign_span_id, new_span, timestamp,
+};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::internal::fault::Parsed;
 use raftlens_model::{ArcStr, Attribute, Span, SpanId, Status, TraceId, Value, find};

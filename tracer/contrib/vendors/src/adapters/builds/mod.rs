@@ -4,9 +4,7 @@ pub(crate) mod cargo_timings;
 pub(crate) mod go_tests;
 pub(crate) mod ninja_log;
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::builder::span_parts::new_span;
-use raftlens_formats::internal::format::parse::ids::{fnv1a_128, foreign_span_id};
+use raftlens_formats::internal::format::{Builder, fnv1a_128, foreign_span_id, new_span};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, Span, Value};
 

@@ -1,10 +1,7 @@
 //! Reads `.ninja_log`, to which each build appends one line per output file: the command's start
 //! and end in milliseconds since the start of the build, and the file's mtime.
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::reader::{Reader, advance_by_lines};
+use raftlens_formats::internal::format::{Builder, Chunk, InputPrefix, Reader, advance_by_lines};
 use raftlens_model::internal::fault::Parsed;
 
 use super::{Step, add_build};

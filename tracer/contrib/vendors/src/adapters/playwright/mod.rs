@@ -9,13 +9,9 @@ pub(crate) mod requests;
 
 use std::collections::HashMap;
 
-use raftlens_formats::internal::format::builder::Builder;
-use raftlens_formats::internal::format::builder::span_parts::new_span;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::parse::ids::{fnv1a_128, foreign_span_id};
-use raftlens_formats::internal::format::parse::loose::LenientParser;
-use raftlens_formats::internal::format::probe::prefix::InputPrefix;
-use raftlens_formats::internal::format::reader::Reader;
+use raftlens_formats::internal::format::{
+    Builder, Chunk, InputPrefix, LenientParser, Reader, fnv1a_128, foreign_span_id, new_span,
+};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::internal::fault::{Fault, Parsed};
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, TraceId, Value, find};

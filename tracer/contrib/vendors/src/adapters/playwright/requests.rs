@@ -4,10 +4,7 @@
 
 use std::cmp::Reverse;
 
-use raftlens_formats::internal::format::builder::span_parts::new_span;
-use raftlens_formats::internal::format::parse::ids::foreign_span_id;
-use raftlens_formats::internal::format::parse::interner::Interner;
-use raftlens_formats::internal::format::time::values::timestamp;
+use raftlens_formats::internal::format::{Interner, foreign_span_id, new_span, timestamp};
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, TraceId, Value, find};
 
 use super::number;

@@ -1,6 +1,6 @@
 //! Parses a value whose meaning depends on the locale: a number with separators, or a numeric date.
 
-use raftlens_formats::internal::format::time::dates::is_year_ambiguous;
+use raftlens_formats::internal::format::is_year_ambiguous;
 
 /// The kind of a locale-dependent value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

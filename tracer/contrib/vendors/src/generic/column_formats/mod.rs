@@ -15,10 +15,7 @@ mod cell;
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
-use raftlens_formats::internal::format::fields::names::{END, START, names_time};
-use raftlens_formats::internal::format::notice_collector::Notices;
-use raftlens_formats::internal::format::parse::chunk::Chunk;
-use raftlens_formats::internal::format::parse::keys::normalize_key;
+use raftlens_formats::internal::format::{Chunk, END, Notices, START, names_time, normalize_key};
 use raftlens_model::{ArcStr, Attribute, Value};
 
 use super::columns::names_id;

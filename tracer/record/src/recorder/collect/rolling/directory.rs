@@ -16,9 +16,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use raftlens_formats::internal::export::rotating_files::{
-    RotatingFiles, ignore_missing, write_partial,
-};
+use raftlens_formats::internal::export::{RotatingFiles, ignore_missing, write_partial};
 
 use super::earlier_runs::Runs;
 

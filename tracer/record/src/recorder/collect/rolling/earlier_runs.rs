@@ -13,7 +13,7 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 use std::{fs, io};
 
-use raftlens_formats::internal::export::rotating_files::ignore_missing;
+use raftlens_formats::internal::export::ignore_missing;
 
 /// The number of earlier runs that are kept: the first two of a crash loop, and its latest.
 const EARLIER_RUNS: usize = 3;

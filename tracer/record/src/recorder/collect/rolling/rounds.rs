@@ -6,8 +6,7 @@
 
 use std::{fs, io};
 
-use raftlens_formats::internal::export::encode_otlp_protobuf;
-use raftlens_formats::internal::export::rotating_files::{RotatingFiles, ignore_missing};
+use raftlens_formats::internal::export::{RotatingFiles, encode_otlp_protobuf, ignore_missing};
 use raftlens_model::{Resource, SpanId, TraceSet};
 
 use super::RollingOptions;

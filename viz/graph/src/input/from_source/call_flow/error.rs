@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use raftlens_source::SourceError;
 use thiserror::Error;
-
-use crate::input::from_source::SourceError;
 
 /// Why there is no call-flow chart.
 #[derive(Debug, Error)]

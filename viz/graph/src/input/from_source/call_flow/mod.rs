@@ -44,20 +44,20 @@ use std::fmt;
 use std::path::PathBuf;
 
 use raftlens_source::internal::outline::{Outlines, Step, StepContext, StepKind};
+use raftlens_source::{CallKind, Features, SourceError};
 
 use crate::call_tree::names::similar_names;
 use crate::graph::flow_graph::FlowGraph;
 use crate::graph::stated_edge::StatedEdge;
-use crate::input::from_source::{
-    CallKind, CorrectionCounts, Features, ScipIndex, SourceError, SourceGraph, aliases, read,
-};
-pub use error::CallFlowError;
-pub use options::{CallFlowOptions, Notes, Style};
-pub(super) use options::{HiddenEdge, OptionEmphasis};
+use crate::input::from_source::{CorrectionCounts, ScipIndex, SourceGraph, aliases, read};
 use program::Program;
 use relevance::Noise;
 use select::Selection;
 use unfold::SiteTree;
+
+pub use error::CallFlowError;
+pub use options::{CallFlowOptions, Notes, Style};
+pub(super) use options::{HiddenEdge, OptionEmphasis};
 
 /// A [`SourceGraph`] together with the branches, closures and comments that a chart needs.
 ///
@@ -164,7 +164,7 @@ impl SourceModel {
         paths: &[PathBuf],
         features: &Features,
     ) -> Result<SourceModel, SourceError> {
-        raftlens_source::internal::read(paths, features).map(SourceModel::new)
+        raftlens_source::internal::read::read(paths, features).map(SourceModel::new)
     }
 
     /// Reads like [`SourceModel::read_with_features`], and keeps a large source in a cache directory.
@@ -173,13 +173,13 @@ impl SourceModel {
         features: &Features,
         directory: Option<PathBuf>,
     ) -> Result<SourceModel, SourceError> {
-        match directory.and_then(raftlens_source::internal::Cache::new) {
+        match directory.and_then(raftlens_source::internal::cache::Cache::new) {
             Some(cache) => cache.read(paths, features).map(SourceModel::new),
             None => SourceModel::read_with_features(paths, features),
         }
     }
 
-    fn new(source: raftlens_source::internal::Source) -> SourceModel {
+    fn new(source: raftlens_source::internal::read::Source) -> SourceModel {
         let (graph, outlines) = read::split(source);
         SourceModel { graph, outlines }
     }

@@ -7,6 +7,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeSet, HashMap};
 use std::rc::Rc;
 
+use raftlens_source::UnresolvedReason;
 use raftlens_source::internal::cfg::ConditionId;
 use raftlens_source::internal::outline::{NameId, Outline, Step, StepKind};
 
@@ -18,7 +19,6 @@ use super::names::{Pattern, last_segment};
 use super::relevance::{Noise, Rating, Relevance};
 use super::site_names::SiteName;
 use super::{CallFlowOptions, SourceModel};
-use crate::input::from_source::UnresolvedReason;
 
 /// The name under which [`CallFlowOptions::expand`] restores wrappers.
 pub(super) const WRAPPERS: &str = "wrappers";

@@ -21,12 +21,14 @@ mod symbols;
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 
+use raftlens_source::{Call, CallKind, External};
 use thiserror::Error;
 
-use super::{Call, CallKind, External, SourceGraph};
-pub use index::ScipIndex;
+use super::SourceGraph;
 use sites::{Site, sites};
 use symbols::SymbolMap;
+
+pub use index::ScipIndex;
 
 /// Counts of the corrections made with an index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

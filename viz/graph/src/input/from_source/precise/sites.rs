@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_source::CallKind;
+
 use super::index::{ColumnEncoding, IndexDocument, Occurrence, Position, ScipIndex};
 use super::symbols::{SymbolMap, short_name};
-use crate::input::from_source::{CallKind, SourceGraph};
+use crate::input::from_source::SourceGraph;
 
 /// A name in one line of a function.
 pub(super) struct Site {

@@ -9,13 +9,14 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use raftlens_model::conventions::{FUNCTION, LINE};
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::operation_names::shape;
 use raftlens_model::internal::profile::is_slice;
 use raftlens_model::internal::view::Key;
 use raftlens_model::internal::view::recorded::BUSY;
 use raftlens_model::{Span, SpanKind, Value};
 
-use super::{Assembly, Scope};
+use super::Scope;
 
 /// Number of an operation's self-calls that are examined.
 const MAX_CALLS: usize = 2_000;

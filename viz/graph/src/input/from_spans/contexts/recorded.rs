@@ -1,8 +1,9 @@
 //! Lists the recorded calls of a tree with the code that made them, which gives a chart of that source its figures.
 
 use raftlens_model::TraceSet;
+use raftlens_model::internal::assemble::Assembly;
 
-use super::{Assembly, ContextId, ContextTree, Figures};
+use super::{ContextId, ContextTree, Figures};
 use crate::graph::span_source::SpanSite;
 use crate::input::from_spans::{FromTraceError, Options, Scope};
 

@@ -5,10 +5,10 @@ use std::ops::Range;
 use raftlens_model::conventions::{EVENT_DATA, FROM, PORT};
 use raftlens_model::internal::assemble::{Assembly, Place};
 use raftlens_model::internal::coverage::{self, Coverage};
-use raftlens_model::internal::read_stages::StageRole;
 use raftlens_model::internal::view::polls::{LONGEST_POLL, nanoseconds};
 use raftlens_model::internal::view::recorded::BUSY;
 use raftlens_model::internal::view::{Key, SpanView as _};
+use raftlens_model::read_stages::StageRole;
 use raftlens_model::{Link, Span, SpanKind};
 
 use super::forest::{Callee, Forest, Relation, Visibility};

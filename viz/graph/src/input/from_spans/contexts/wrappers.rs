@@ -6,7 +6,7 @@
 use foldhash::HashSet;
 use raftlens_model::Span;
 use raftlens_model::conventions::{QUEUE, TITLE};
-use raftlens_model::internal::read_stages::StageRole;
+use raftlens_model::read_stages::StageRole;
 
 use super::ContextTree;
 use super::forest::{Callee, Forest, Visibility};

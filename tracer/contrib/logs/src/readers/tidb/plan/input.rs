@@ -3,8 +3,7 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use raftlens_formats::internal::format::log_source::SkipCounts;
-use raftlens_formats::internal::format::time::timestamps::parse_duration;
+use raftlens_formats::internal::format::{SkipCounts, parse_duration};
 use raftlens_model::TraceSet;
 
 use super::super::fields::Field;

@@ -16,8 +16,8 @@ mod statistics;
 pub(crate) use input::{PlanReader, is_plan};
 pub(in crate::readers) use requests::Reader;
 
-use raftlens_model::internal::StoreStep;
 use raftlens_model::internal::duration::write_duration;
+use raftlens_model::internal::store_step::StoreStep;
 use raftlens_model::internal::text::byte_prefix;
 
 use super::fields::Field;

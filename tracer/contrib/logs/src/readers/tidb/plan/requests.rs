@@ -1,6 +1,6 @@
 //! Divides the self time of an operator among its requests to the stores, its writes and its own work.
 
-use raftlens_model::internal::StoreStep;
+use raftlens_model::internal::store_step::StoreStep;
 
 use super::super::details;
 use super::super::fields::Field;

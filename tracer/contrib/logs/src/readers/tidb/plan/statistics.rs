@@ -1,6 +1,6 @@
 //! Parses the execution details of an operator, in the forms of TiDB 3 to 8.
 
-use raftlens_formats::internal::format::time::timestamps::parse_duration;
+use raftlens_formats::internal::format::parse_duration;
 
 use super::super::details;
 use super::super::record::Backoff;

@@ -1,6 +1,6 @@
 //! Latency breakdown of a statement's reads, from the fields of the slow log alone.
 
-use raftlens_model::internal::StoreStep;
+use raftlens_model::internal::store_step::StoreStep;
 
 use super::super::fields::Field;
 use super::super::record::Record;

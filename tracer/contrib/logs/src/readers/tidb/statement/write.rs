@@ -1,8 +1,8 @@
 //! Latency breakdown of a write statement: prewrite, commit, and the waits of their slowest
 //! requests.
 
-use raftlens_formats::internal::format::time::timestamps::parse_duration;
-use raftlens_model::internal::StoreStep;
+use raftlens_formats::internal::format::parse_duration;
+use raftlens_model::internal::store_step::StoreStep;
 
 use super::{Evidence, PhaseBuilder, reasons};
 use crate::readers::tidb::details;

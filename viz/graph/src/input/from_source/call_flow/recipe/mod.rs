@@ -12,14 +12,15 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
+use raftlens_source::{Features, TargetOs};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
-pub use super::snapshot::{Change, Rename, Snapshot, SnapshotChangeKind};
 use super::{CallFlowOptions, HiddenEdge, Notes, OptionEmphasis, StatedEdge, Style};
 use crate::call_tree::names::similar_names;
 use crate::graph::style::max_map_width;
-use crate::input::from_source::{Features, TargetOs};
+
+pub use super::snapshot::{Change, Rename, Snapshot, SnapshotChangeKind};
 pub use markdown::{Block, Image, blocks};
 pub use names::{line_of_error, line_of_key, line_of_name, renamed};
 pub use pasted::repaired;

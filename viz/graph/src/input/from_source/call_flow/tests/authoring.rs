@@ -124,8 +124,8 @@ fn a_chart_saved_as_dot_is_the_same_picture_and_passes_the_check() {
                 .contains("#123456")
         );
 
-        let file = crate::internal::ChartFile::read(&dot, &Default::default()).unwrap();
-        let evidence = crate::internal::Evidence::new(Some(&model), None);
+        let file = crate::written_chart::ChartFile::read(&dot, &Default::default()).unwrap();
+        let evidence = crate::written_chart::Evidence::new(Some(&model), None);
         assert_eq!(file.charts[0].check(&evidence, Default::default()).report.faults, []);
     }
 }

@@ -1,9 +1,9 @@
 //! A chart says only what the source does, and accepts names as people type them.
 
 use expect_test::expect;
+use raftlens_source::TargetOs;
 
 use super::*;
-use crate::input::from_source::TargetOs;
 
 pub(super) fn package(
     manifest: &str,

@@ -16,9 +16,9 @@ mod wording;
 use super::*;
 use crate::graph::annotations::ChartLayout;
 use crate::graph::flow_graph::{EdgeKind, FlowNode, NodeKind};
-use crate::internal::sized;
 use crate::layout::Indented;
 use crate::layout::{Layout as _, layout_violations};
+use crate::output::draw::sized;
 use crate::{DrawOptions, Format, draw};
 
 const INDENTED: Indented = Indented { width: 730.0, is_inverted: false };

@@ -8,7 +8,7 @@ use raftlens_model::{Attribute, Span, SpanId, TraceId, TraceSet, Value};
 
 use super::*;
 use crate::input::from_source::call_flow::recipe::Recipe;
-use crate::internal::{ContextTree, Limits, Scope};
+use crate::input::from_spans::{ContextTree, Limits, Scope};
 use crate::{Options, SpanSource};
 
 /// The spans that `tracing` would record of a source.

@@ -10,10 +10,11 @@ mod time_tests;
 
 use foldhash::HashMap;
 use raftlens_model::conventions::LINK_KIND;
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{Span, TraceSet, Value, find};
 
 use super::discriminators::Discriminators;
-use super::{Assembly, ContextId, ContextTree, DataEdge, Operation, SpanContexts};
+use super::{ContextId, ContextTree, DataEdge, Operation, SpanContexts};
 use crate::call_tree::names::similar_names;
 use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
