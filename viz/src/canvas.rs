@@ -2,8 +2,9 @@
 
 pub(crate) use raftlens_graph::internal::Anchor;
 use raftlens_graph::internal::{
-    BACKGROUND, Color, FONT_STACK, Line, Markup, Point, Rect, SECONDARY_TEXT, TEXT, number, wrap,
+    BACKGROUND, Color, FONT_STACK, Line, Markup, SECONDARY_TEXT, TEXT, number, wrap,
 };
+use raftlens_layout::internal::{Point, Rect};
 
 /// A colour and the name of its CSS variable.
 #[derive(Clone, Copy)]

@@ -8,7 +8,8 @@ use std::ops::Range;
 
 use raftlens_analysis::internal::results::figures::{count, percent};
 use raftlens_analysis::internal::show::{RequestView, ViewRow};
-use raftlens_graph::internal::{Anchor, Point, Rect};
+use raftlens_graph::internal::Anchor;
+use raftlens_layout::internal::{Point, Rect};
 use raftlens_model::internal::duration::write_duration;
 
 use crate::canvas::{

@@ -2,7 +2,7 @@
 //! violations. Shared by the fuzz target and the `fuzz_layout` test.
 
 use raftlens_graph::Direction;
-use raftlens_graph::internal::{
+use raftlens_layout::internal::{
     EdgeHints, Embedded, Hints, Layout, LayoutError, Outline, Placed, Point, RankKind, Rect, Side,
     Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, SizedPort, Splines, layout_violations,
 };

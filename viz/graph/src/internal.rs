@@ -22,17 +22,13 @@ pub use crate::input::from_spans::{
     ContextId, ContextTree, Edits, Limits, RootOperation, RootOperationSum, RunningTree, Scope,
     SpanContexts, StepError, TreeChart, is_tail_sampled, root_operations,
 };
-pub use crate::layout::previous::Previous;
-pub use crate::layout::{
-    EdgeHints, Embedded, Graphviz, Hints, Layout, LayoutError, Outline, Placed, PlacedEdge, Point,
-    Quality, RankKind, Rect, Side, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, SizedPort,
-    Splines, layout_violations, quality,
-};
 pub use crate::output::draw::{Geometry, draw_with_geometry, sized};
+pub use crate::output::graphviz::Graphviz;
 pub use crate::output::interactive::interactive;
 pub use crate::output::legible::fitted_font_size;
 #[cfg(feature = "png")]
 pub use crate::output::picture::PictureFonts;
+pub use crate::output::previous::Previous;
 pub use crate::output::shapes::Anchor;
 pub use crate::output::svg::markup::{Markup, number};
 #[cfg(feature = "source")]

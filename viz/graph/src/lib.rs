@@ -40,7 +40,6 @@ mod graph;
 mod input;
 #[doc(hidden)]
 pub mod internal;
-mod layout;
 #[cfg(feature = "source")]
 mod mermaid;
 mod output;
@@ -56,9 +55,9 @@ pub use graph::heat::Heat;
 pub use graph::span_source::SpanSource;
 pub use input::from_dot::DotOptions;
 pub use input::from_spans::{FromTraceError, Options};
-pub use layout::Direction;
 pub use output::draw::{DrawError, DrawOptions, Engine, Format, draw};
 #[cfg(feature = "pdf")]
 pub use output::picture::pdf;
 #[cfg(feature = "png")]
 pub use output::picture::{Picture, PictureError, PictureOptions, png};
+pub use raftlens_layout::internal::Direction;

@@ -6,7 +6,8 @@ use std::fmt::Write as _;
 use std::ops::Range;
 
 use raftlens_analysis::internal::show::{Incident, Lane, Mark, MarkKind};
-use raftlens_graph::internal::{Anchor, Line, Point, Rect, units};
+use raftlens_graph::internal::{Anchor, Line, units};
+use raftlens_layout::internal::{Point, Rect};
 use raftlens_model::internal::duration::write_duration;
 
 use super::{COLUMN_ENDS, NAME, SMALL, TABLE_WIDTH, curves, draw_cells};

@@ -5,7 +5,8 @@ use std::fmt::Write as _;
 
 use raftlens_analysis::internal::results::SignalPlot;
 use raftlens_analysis::internal::show::{Emphasis, Incident, Requests};
-use raftlens_graph::internal::{Anchor, Point, number, units};
+use raftlens_graph::internal::{Anchor, number, units};
+use raftlens_layout::internal::Point;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_tracer::model::TraceId;
 

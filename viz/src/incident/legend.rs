@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use raftlens_analysis::internal::show::{Emphasis, Incident, MarkKind};
-use raftlens_graph::internal::{Point, Rect};
+use raftlens_layout::internal::{Point, Rect};
 
 use super::lanes::{Style, draw_marks, unobserved};
 use super::{latency, overview};

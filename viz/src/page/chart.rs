@@ -1,7 +1,8 @@
 //! The call flow of `raftlens draw`, with the position and the requests of each node.
 
-use raftlens_graph::internal::{Geometry, Rect, draw_with_geometry};
+use raftlens_graph::internal::{Geometry, draw_with_geometry};
 use raftlens_graph::{DrawOptions, NodeId};
+use raftlens_layout::internal::Rect;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_tracer::model::Span;
 

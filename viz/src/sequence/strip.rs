@@ -4,7 +4,8 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use raftlens_analysis::internal::show::{Emphasis, Label, MessageKind, RequestView};
-use raftlens_graph::internal::{Anchor, Point, Rect};
+use raftlens_graph::internal::Anchor;
+use raftlens_layout::internal::{Point, Rect};
 use raftlens_model::internal::duration::write_duration;
 
 use super::svg::paint_of;

@@ -3,7 +3,8 @@
 use raftlens_analysis::internal::show::{
     Activation, ActivationKind, Emphasis, Label, Message, MessageKind, RequestView,
 };
-use raftlens_graph::internal::{Anchor, Line, Point, Rect};
+use raftlens_graph::internal::{Anchor, Line};
+use raftlens_layout::internal::{Point, Rect};
 use raftlens_model::internal::duration::write_duration;
 
 use super::axes::{AXIS_X, columns};

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use raftlens_graph::internal::{Placed, Quality, SizedGraph, layout_violations, quality};
+use raftlens_layout::internal::{Placed, Quality, SizedGraph, layout_violations, quality};
 
 use crate::corpus::{self, Chart, dot};
 use crate::table::{Row, Table};

@@ -3,7 +3,7 @@
 use std::process::Command;
 use std::time::Instant;
 
-use raftlens_graph::internal::quality;
+use raftlens_layout::internal::quality;
 
 use crate::corpus::{dot, layered};
 use crate::table::{Row, Table};

@@ -3,7 +3,7 @@
 //! The two layouts are aligned by the median shift of their common nodes, and the metric is the
 //! median remaining displacement. All engines use our node sizes.
 
-use raftlens_graph::internal::{Placed, Point, SizedGraph};
+use raftlens_layout::internal::{Placed, Point, SizedGraph};
 
 use crate::corpus::{self, Chart, Random, dot};
 use crate::table::{Row, Table, mean, median};

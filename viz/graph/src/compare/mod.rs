@@ -2,7 +2,7 @@
 //!
 //! The graphs may be two runs or two versions of a chart. Nodes are matched by owner and identity;
 //! edges by endpoints, kind, hand-off and ports. The union of both graphs is laid out once; with
-//! the first graph's positions as [`Previous`](crate::layout::previous::Previous), unchanged nodes stay in place.
+//! the first graph's positions as [`Previous`](crate::output::previous::Previous), unchanged nodes stay in place.
 //! Colour is not the only cue: changes are also labelled, and removed elements are dashed.
 
 mod shift;

@@ -10,8 +10,9 @@ pub(crate) mod parse;
 pub(crate) mod preprocess;
 pub(crate) mod syntax;
 
+use raftlens_layout::internal::Direction;
+
 use crate::graph::flow_graph::{Cluster, ClusterMembers, EdgeId, FlowEdge, FlowGraph, NodeId};
-use crate::graph::geometry::Direction;
 use crate::graph::heat::{Heat, HeatMap};
 use crate::graph::style;
 

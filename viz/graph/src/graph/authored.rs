@@ -5,8 +5,9 @@
 
 use std::collections::HashMap;
 
+use raftlens_layout::internal::{Direction, EdgeHints, RankKind, Side, Splines};
+
 use crate::graph::flow_graph::NodeId;
-use crate::graph::geometry::{Direction, EdgeHints, RankKind, Side, Splines};
 
 /// A DOT attribute. Its value is unquoted, with backslash escapes preserved.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use raftlens_layout::internal::EdgeHints;
+
 use crate::graph::distribution::Distribution;
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, NodeId};
-use crate::graph::geometry::EdgeHints;
 use crate::graph::provenance::Provenance;
 
 /// The parts of a report that a chart shows besides its title and its graph.

@@ -8,18 +8,19 @@
 use std::collections::HashMap;
 
 use petgraph::graph::{DiGraph, EdgeIndex, NodeIndex};
+use raftlens_layout::internal::Direction;
 
 use crate::graph::annotations::Annotations;
 use crate::graph::annotations::ChartLayout;
 use crate::graph::authored::AuthoredGraph;
+use crate::graph::collapsed_group::CollapsedGroup;
+use crate::graph::emphasis::Emphasis;
+use crate::graph::timings::Timings;
+
 pub use crate::graph::cluster::Cluster;
 pub(crate) use crate::graph::cluster::ClusterMembers;
-use crate::graph::collapsed_group::CollapsedGroup;
 pub use crate::graph::edge::{EdgeKind, FlowEdge};
-use crate::graph::emphasis::Emphasis;
-use crate::graph::geometry::Direction;
 pub use crate::graph::node::{FlowNode, NodeKind, Tone};
-use crate::graph::timings::Timings;
 
 /// The reading mode of a chart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]

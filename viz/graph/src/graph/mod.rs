@@ -10,7 +10,6 @@ pub(crate) mod edge;
 pub(crate) mod emphasis;
 pub(crate) mod failures;
 pub(crate) mod flow_graph;
-pub(crate) mod geometry;
 pub(crate) mod heat;
 pub(crate) mod labels;
 pub(crate) mod latency;

@@ -1,9 +1,10 @@
 //! The view of a chart as a tree: the parent of each node, and whether its layout still applies.
 
+use raftlens_layout::internal::{Direction, EdgeHints};
+
 use crate::graph::annotations::ChartLayout;
 use crate::graph::cluster::Frames;
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, NodeId};
-use crate::graph::geometry::{Direction, EdgeHints};
 
 impl FlowGraph {
     /// Whether it was built as a tree of calls.

@@ -5,6 +5,8 @@
 
 use std::collections::{HashMap, HashSet};
 
+use raftlens_layout::internal::Direction;
+
 use super::cursor::Cursor;
 use super::error::{MAX_DEPTH, MAX_EDGES};
 use super::label::LabelMarkup;
@@ -12,7 +14,6 @@ use super::link::MermaidLink;
 use super::node::Mention;
 use super::style::Colors;
 use super::{Flowchart, MermaidEdge, MermaidError, MermaidErrorKind, MermaidNode, MermaidSubgraph};
-use crate::graph::geometry::Direction;
 
 /// A subgraph whose `end` has not been read.
 struct OpenSubgraph<'a> {

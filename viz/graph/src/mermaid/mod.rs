@@ -19,7 +19,7 @@ mod style;
 mod tests;
 mod to_dot;
 
-use crate::graph::geometry::Direction;
+use raftlens_layout::internal::Direction;
 
 pub(crate) use error::{MermaidError, MermaidErrorKind};
 pub(crate) use parser::parse;

@@ -1,5 +1,7 @@
 //! Reads the statements of a flowchart.
 
+use raftlens_layout::internal::Direction;
+
 use super::builder::Builder;
 use super::cursor::Cursor;
 use super::error::{MAX_BYTES, MAX_TEXT_BYTES};
@@ -8,7 +10,6 @@ use super::link::read_link;
 use super::node::{read_id, read_mention};
 use super::style::Colors;
 use super::{Flowchart, MermaidError, MermaidErrorKind, is_flowchart, source};
-use crate::graph::geometry::Direction;
 
 /// The keywords that Mermaid rejects as a node ID.
 const RESERVED: [&str; 6] = ["end", "subgraph", "style", "classDef", "class", "linkStyle"];

@@ -1,9 +1,10 @@
 //! Numbers the calls of a node where the layout could not keep them in time order.
 
+use raftlens_layout::internal::{Direction, Placed};
+
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph, NodeId, NodeKind};
 use crate::graph::style::end_label_size;
 use crate::graph::text::Line;
-use crate::layout::{Direction, Placed};
 use crate::output::measure::Scene;
 
 /// Maximum number of numbered calls of a node; more numbers would overlap.

@@ -4,13 +4,14 @@
 //! may instead stay in its rank, which puts that cluster below its caller, or run backwards, which
 //! starts a new row. Edges are relaxed one by one, by hill climbing, until the map fits.
 
-use crate::graph::annotations::COLUMN_MARGIN;
-use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph};
-use crate::graph::style::max_map_width;
-use crate::layout::{
+use raftlens_layout::internal::{
     EdgeHints, Embedded, Layout as _, LayoutError, Placed, Quality, Rect, SizedEdge, SizedGraph,
     quality, separate_edges, widen_gaps,
 };
+
+use crate::graph::annotations::COLUMN_MARGIN;
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowGraph};
+use crate::graph::style::max_map_width;
 
 /// Most layouts that are tried, times the square of their number of edges, with which the time of
 /// one layout grows. A smaller map counts as having [`MIN_EFFORT_EDGES`].

@@ -1,12 +1,13 @@
 //! The rendering pipeline: measures a [`FlowGraph`], lays it out and writes it in an output format.
 
+use raftlens_layout::internal::{
+    Direction, Embedded, Layout, LayoutError, Placed, Point, Size, SizedGraph, layout_json,
+};
 use thiserror::Error;
 
 use crate::dot;
 use crate::graph::flow_graph::{ChartKind, FlowGraph};
-use crate::layout::{
-    self, Direction, Embedded, Graphviz, Layout, LayoutError, Placed, Point, Size, SizedGraph,
-};
+use crate::output::graphviz::Graphviz;
 use crate::output::legible::place_on_screen;
 use crate::output::measure::{Scene, measure};
 use crate::output::{call_order, mermaid, route_map, svg};
@@ -136,7 +137,7 @@ fn draw_placed(
 /// Writes a placed scene as SVG, or as its coordinates.
 fn write(graph: &FlowGraph, scene: &Scene, placed: &Placed, options: &DrawOptions) -> String {
     if options.format == Format::LayoutJson {
-        return layout::layout_json(&scene.sized, placed, &dot::node_names(graph));
+        return layout_json(&scene.sized, placed, &dot::node_names(graph));
     }
     svg::write(graph, scene, placed, options)
 }

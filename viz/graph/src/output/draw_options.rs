@@ -1,7 +1,7 @@
 //! Rendering options: output format, layout engine and other user settings.
 
 use crate::graph::heat::Heat;
-use crate::layout::previous::Previous;
+use crate::output::previous::Previous;
 
 /// The output format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -41,6 +41,6 @@ pub struct DrawOptions {
     /// A previous layout of a similar graph, used to keep node positions stable.
     pub previous: Option<Previous>,
     /// Target aspect ratio (width / height), as far as packing the connected components allows.
-    /// Only [`Embedded`](crate::layout::embedded::Embedded) honours this and `previous`.
+    /// Only `Embedded` honours this and `previous`.
     pub aspect: Option<f64>,
 }

@@ -2,15 +2,15 @@
 
 use std::collections::{HashMap, HashSet};
 
+use raftlens_layout::internal::{
+    Direction, Embedded, Indented, Layout as _, LayoutError, Placed, Size, SizedGraph,
+    place_columns, place_to_fit, size_in_columns,
+};
+
 use crate::call_tree::select::DEFAULT_MAX_NODES;
 use crate::graph::annotations::ChartLayout;
 use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::style::TITLE_SIZE;
-use crate::layout::Size;
-use crate::layout::columns::{place_columns, size_in_columns};
-use crate::layout::{
-    Direction, Embedded, Indented, Layout as _, LayoutError, Placed, SizedGraph, place_to_fit,
-};
 use crate::output::column::place_in_column;
 use crate::output::measure::{columns, measure};
 use crate::output::svg;

@@ -7,6 +7,11 @@ pub(crate) mod end_labels;
 mod hints;
 pub(crate) mod polygons;
 
+use raftlens_layout::internal::{
+    Direction, EdgeHints, Hints, Rect, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode,
+    SizedPort,
+};
+
 use crate::graph::annotations::Mark;
 use crate::graph::describe;
 use crate::graph::flow_graph::ClusterMembers;
@@ -15,10 +20,6 @@ use crate::graph::flow_graph::{
 };
 use crate::graph::style::{self, CLUSTER_SIZE, TITLE_SIZE};
 use crate::graph::text::{Line, wrap};
-use crate::layout::{
-    Direction, EdgeHints, Hints, Rect, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode,
-    SizedPort,
-};
 use crate::output::shapes::Group;
 use cells::PlacedCells;
 use hints::Ports;

@@ -1,9 +1,10 @@
 //! The shapes and text of a scene that are no node, edge or cluster, such as a table beside a chart.
 
+use raftlens_layout::internal::{Point, Rect};
+
 use crate::graph::flow_graph::NodeId;
 use crate::graph::style::Color;
 use crate::graph::text::Line;
-use crate::layout::{Point, Rect};
 
 /// The style of a line of text.
 #[derive(Clone, Copy, Debug, PartialEq)]

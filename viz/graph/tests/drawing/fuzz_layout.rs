@@ -5,7 +5,7 @@
 #[allow(dead_code, unreachable_pub, reason = "it is a crate of its own for the fuzzer")]
 mod target;
 
-use raftlens_graph::internal::{Embedded, Layout, Placed, Size, SizedGraph, SizedNode};
+use raftlens_layout::internal::{Embedded, Layout, Placed, Size, SizedGraph, SizedNode};
 
 use crate::corpus;
 

@@ -8,11 +8,12 @@
 )]
 
 use expect_test::expect;
-use raftlens_graph::internal::{
-    EdgeHints, Embedded, Layout, LayoutError, Point, Size, SizedCluster, SizedEdge, SizedGraph,
-    SizedNode, layout_violations, sized,
-};
+use raftlens_graph::internal::sized;
 use raftlens_graph::{DotOptions, DrawOptions, EdgeKind, FlowGraph, Format, NodeKind, draw};
+use raftlens_layout::internal::{
+    EdgeHints, Embedded, Layout, LayoutError, Point, Size, SizedCluster, SizedEdge, SizedGraph,
+    SizedNode, layout_violations,
+};
 
 use crate::fixtures::{add_node, connect};
 
@@ -432,7 +433,7 @@ fn a_hundred_thousand_nodes_long_test() {
 #[test]
 #[ignore = "long: a large input"]
 fn oversized_graphs_are_rejected_immediately_long_test() {
-    use raftlens_graph::internal::{Embedded, Layout as _, LayoutError, SizedGraph, SizedNode};
+    use raftlens_layout::internal::{Embedded, Layout as _, LayoutError, SizedGraph, SizedNode};
     let nodes = vec![SizedNode::default(); 250_001];
     let error = Embedded.place(&SizedGraph { boxes: nodes, ..SizedGraph::default() }).unwrap_err();
     assert!(matches!(error, LayoutError::TooLarge { boxes: 250_001, arrows: 0 }), "{error}");

@@ -1,7 +1,7 @@
 //! Checks hard constraints of the embedded layout on the first charts of the `benches/layout`
 //! corpus. The benchmark measures the other quality metrics.
 
-use raftlens_graph::internal::{
+use raftlens_layout::internal::{
     Embedded, Layout, Point, Quality, Rect, layout_violations, quality,
 };
 

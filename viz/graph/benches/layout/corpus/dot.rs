@@ -4,7 +4,7 @@
 use std::fmt::Write;
 
 use raftlens_graph::Direction;
-use raftlens_graph::internal::{Size, SizedGraph, SizedNode};
+use raftlens_layout::internal::{Size, SizedGraph, SizedNode};
 
 use super::{Chart, ChartEdge, ChartNode};
 

@@ -7,7 +7,7 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use raftlens_graph::internal::{Placed, PlacedEdge, Point, Rect, Size, SizedEdge, SizedGraph};
+use raftlens_layout::internal::{Placed, PlacedEdge, Point, Rect, Size, SizedEdge, SizedGraph};
 use serde_json::Value;
 
 use crate::corpus::Chart;

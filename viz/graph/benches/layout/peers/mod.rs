@@ -2,15 +2,15 @@
 
 pub(crate) mod dot;
 /// The same reading order that `viz` passes to `dot`.
-#[path = "../../../src/layout/reading_order.rs"]
+#[path = "../../../../layout/src/reading_order.rs"]
 #[allow(dead_code, reason = "its tests run in the library")]
 mod order;
 
 mod geometry {
-    pub(super) use raftlens_graph::internal::{SizedCluster, SizedEdge, SizedGraph, SizedNode};
+    pub(super) use raftlens_layout::internal::{SizedCluster, SizedEdge, SizedGraph, SizedNode};
 }
 
-use raftlens_graph::internal::{Embedded, Layout, Placed, SizedGraph};
+use raftlens_layout::internal::{Embedded, Layout, Placed, SizedGraph};
 
 /// Runs our layout; `None` if it fails.
 pub(crate) fn ours(graph: &SizedGraph) -> Option<Placed> {

@@ -14,6 +14,8 @@ mod warnings;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use raftlens_layout::internal::{Direction, EdgeHints, RankKind, Side, Splines};
+
 use crate::dot::parse::{
     self, Attributes, Document, DotError, DotErrorKind, Edge, LayeredAttributes, Value,
 };
@@ -24,10 +26,10 @@ use crate::graph::authored::{
 use crate::graph::flow_graph::{
     EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Omitted,
 };
-use crate::layout::{Direction, EdgeHints, RankKind, Side, Splines};
-pub(crate) use call_tree::restore as restore_call_tree;
 use clusters::Clusters;
 use label::Substitutions;
+
+pub(crate) use call_tree::restore as restore_call_tree;
 
 /// Points in an inch, the unit of `nodesep` and `ranksep`.
 const INCH: f64 = 72.0;

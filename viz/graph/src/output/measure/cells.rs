@@ -1,12 +1,13 @@
 //! Table layout for authored nodes: sizes columns and rows to their contents, in one top-down and
 //! one bottom-up pass over the cell tree.
 
+use raftlens_layout::internal::{Outline, Rect, Size, SizedNode};
+
 use super::polygons::{scale_factor, vertices};
 use super::{MIN_WIDTH, NOTE_LINE, PAD_X, PAD_Y, TITLE_LINE};
 use crate::graph::authored::{Align, AuthoredNode, Cell, Rgba, Shape};
 use crate::graph::style::{NOTE_SIZE, TITLE_SIZE};
 use crate::graph::text::Line;
-use crate::layout::{Outline, Rect, Size, SizedNode};
 
 /// Maximum line width; authors insert their own line breaks.
 const MAX_LINE_WIDTH: f64 = 900.0;

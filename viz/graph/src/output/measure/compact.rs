@@ -3,6 +3,8 @@
 //!
 //! SVG pins each text to its measured width, so these nodes reserve no room for a wider fallback font.
 
+use raftlens_layout::internal::{Point, SizedNode};
+
 use super::{
     MAX_TITLE_LINES, MIN_WIDTH, NodeText, SHAPE_PADDING, TITLE_LINE, TREE_TEXT_WIDTH, embolden,
     field_lines, with_fields,
@@ -12,7 +14,6 @@ use crate::graph::describe;
 use crate::graph::flow_graph::{FlowGraph, NodeId, NodeKind};
 use crate::graph::style::{CODE_SIZE, MEASUREMENT_SIZE, TITLE_SIZE};
 use crate::graph::text::{Line, code_lines, wrap, wrap_between_names};
-use crate::layout::{Point, SizedNode};
 use crate::output::svg::inner_width;
 
 /// Padding of the text, the gap before a figure, and the height of a note, in points.

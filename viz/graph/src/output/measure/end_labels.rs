@@ -1,10 +1,11 @@
 //! Text and position of edge endpoint labels (DOT `taillabel` and `headlabel`).
 
+use raftlens_layout::internal::{Point, Rect, Size};
+
 use super::LABEL_LINE;
 use crate::graph::flow_graph::{FlowEdge, FlowGraph, NodeId};
 use crate::graph::style::end_label_size;
 use crate::graph::text::Line;
-use crate::layout::{Point, Rect, Size};
 
 /// Longest line of such a label, in points.
 const MAX_LINE_WIDTH: f64 = 120.0;

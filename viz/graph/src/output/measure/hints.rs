@@ -2,12 +2,12 @@
 
 use std::collections::HashMap;
 
-use crate::graph::flow_graph::{ChartKind, Cluster, FlowEdge, FlowGraph};
-use crate::layout::{
+use raftlens_layout::internal::{
     Direction, EdgeHints, Hints, Point, Rect, Side, SizedGraph, SizedNode, SizedPort,
 };
 
 use super::cells::PlacedCells;
+use crate::graph::flow_graph::{ChartKind, Cluster, FlowEdge, FlowGraph};
 
 /// Node and rank separation in a chart of spans, in points. Tight gaps keep its text large.
 const REPORT_GAPS: (f64, f64) = (10.0, 26.0);

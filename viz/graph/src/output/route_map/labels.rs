@@ -1,11 +1,12 @@
 //! Words and places the labels of the forks of a route map, each beside its own line and clear of all others.
 
+use raftlens_layout::internal::{PlacedEdge, Point, Rect};
+
 use super::{MARGIN, SMALL_LINE};
 use crate::graph::flow_graph::{FlowGraph, Tone};
 use crate::graph::style::MEASUREMENT_SIZE;
 use crate::graph::text::Line;
 use crate::graph::units;
-use crate::layout::{PlacedEdge, Point, Rect};
 
 /// The space between a label and any line or node, in pixels.
 const CLEARANCE: f64 = 3.0;

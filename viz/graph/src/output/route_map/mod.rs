@@ -8,11 +8,12 @@ mod routes;
 mod scene;
 mod table;
 
+use raftlens_layout::internal::{Placed, Rect, Size};
+
 use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::route_map::{MapRow, RouteMap, Track};
 use crate::graph::style::{HEADING_SIZE, MEASUREMENT_SIZE, SECONDARY_TEXT, TEXT, TITLE_SIZE};
 use crate::graph::text::{Line, wrap};
-use crate::layout::{Placed, Rect, Size};
 use crate::output::measure::{Scene, embolden};
 use crate::output::shapes::TextStyle;
 

@@ -4,10 +4,11 @@
 //! on the right. Lanes are assigned as in the left-edge algorithm for channel routing (Hashimoto and Stevens, 1971),
 //! but shortest first, so that nested lines do not cross.
 
+use raftlens_layout::internal::{PlacedEdge, Point, Rect};
+
 use super::{COLUMNS_LEFT, MAIN, SIDE};
 use crate::graph::flow_graph::FlowGraph;
 use crate::graph::route_map::{RouteMap, Track};
-use crate::layout::{PlacedEdge, Point, Rect};
 
 /// The middles of the main and of the side track, in pixels.
 const MAIN_X: f64 = MAIN[0] + MAIN[1] / 2.0;

@@ -1,5 +1,7 @@
 //! Turns a placed route map into a scene: the texts of its nodes, and the page around them.
 
+use raftlens_layout::internal::{Direction, Point};
+
 use super::{
     BASELINE, HEADING_LINE, MARGIN, MapLayout, NAME, NOTE, PADDING, SMALL_LINE, SUBTITLE_LINE,
     SUBTITLE_SIZE, detail_lines, fitted, table,
@@ -10,7 +12,6 @@ use crate::graph::flow_graph::{FlowGraph, NodeId, NodeKind, Tone};
 use crate::graph::route_map::RouteMap;
 use crate::graph::style::{HEADING_SIZE, MEASUREMENT_SIZE, TITLE_SIZE};
 use crate::graph::text::Line;
-use crate::layout::{Direction, Point};
 use crate::output::measure::compact::{PlacedText, Role};
 use crate::output::measure::{Band, NodeText, RoundedOutline, Scene, embolden, measure};
 use crate::output::shapes::{Anchor, Group, TextStyle};

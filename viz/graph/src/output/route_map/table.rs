@@ -1,11 +1,12 @@
 //! Sets the columns of figures beside a route map, with their headings and totals.
 
+use raftlens_layout::internal::{Point, Rect};
+
 use super::{BASELINE, COLUMNS_LEFT, MARGIN, MapLayout, NAME, NOTE, PADDING, SMALL_LINE, WIDTH};
 use crate::graph::flow_graph::{FlowGraph, NodeId};
 use crate::graph::route_map::{MapCell, RouteMap};
 use crate::graph::style::{self, TITLE_SIZE};
 use crate::graph::text::Line;
-use crate::layout::{Point, Rect};
 use crate::output::measure::embolden;
 use crate::output::shapes::{Anchor, Group, Shape, TextStyle};
 

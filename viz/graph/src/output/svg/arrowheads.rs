@@ -1,9 +1,10 @@
 //! Authored arrowhead shapes: the path of each, and the point where the edge line ends.
 
+use raftlens_layout::internal::Point;
+
 use super::edges::{ARROWHEAD, arrowhead_path};
 use super::markup::number;
 use crate::graph::authored::{ArrowHead, HeadShape};
-use crate::layout::Point;
 
 /// An arrowhead, ready to be written.
 pub(super) struct RenderedHead {

@@ -3,11 +3,12 @@
 //! Authored colours go in `style` attributes, which override the style sheet, so a node with a
 //! light fill keeps dark text in dark mode.
 
+use raftlens_layout::internal::{Point, Rect};
+
 use super::markup::{Markup, number};
 use crate::graph::authored::{Align, AuthoredNode, AuthoredStyle, Rgba, Shape};
 use crate::graph::style::{NodeStyle, SECONDARY_TEXT, TEXT};
 use crate::graph::text::Line;
-use crate::layout::{Point, Rect};
 use crate::output::measure::cells::{CELL_LINE, CELL_NOTE, OUTLINE_GAP, PlacedCell, PlacedCells};
 use crate::output::measure::polygons::vertices;
 use crate::output::measure::{NodeText, PAD_X, PAD_Y};

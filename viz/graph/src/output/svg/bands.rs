@@ -1,9 +1,10 @@
 //! Renders an edge as a band, whose width is its count.
 
+use raftlens_layout::internal::Point;
+
 use super::markup::{Markup, number};
 use crate::graph::flow_graph::{FlowEdge, Tone};
 use crate::graph::style::{self, Color};
-use crate::layout::Point;
 use crate::output::measure::Band;
 
 /// Returns the CSS classes and the colour of a band.

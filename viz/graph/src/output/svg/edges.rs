@@ -1,5 +1,7 @@
 //! Renders edges with rounded corners, arrowheads and labels.
 
+use raftlens_layout::internal::{Corner, Placed, Point, Rect, corners};
+
 use super::ids::Ids;
 use super::markup::{Markup, TextStyle, number};
 use super::nodes::classes;
@@ -10,7 +12,6 @@ use crate::graph::source_link::{sanitize_link, source_link};
 use crate::graph::style::{self, EDGE_LABEL_SIZE, SECONDARY_TEXT};
 use crate::graph::text::Line;
 use crate::graph::{describe, failures};
-use crate::layout::{Corner, Placed, Point, Rect, corners};
 use crate::output::measure::{LABEL_LINE, Scene, end_labels};
 
 /// Length and half-width of an arrowhead, in points.

@@ -1,10 +1,11 @@
 //! Writes the frames of a chart in columns: a filled one for an owner, and a dashed one for a case.
 
+use raftlens_layout::internal::{Placed, Point};
+
 use super::markup::{Markup, TextStyle};
 use crate::graph::describe;
 use crate::graph::flow_graph::{EdgeKind, FlowGraph};
 use crate::graph::style::{self, CLUSTER_SIZE, MEASUREMENT_SIZE, SECONDARY_TEXT, TEXT};
-use crate::layout::{Placed, Point};
 use crate::output::measure::Scene;
 use crate::output::measure::compact::Role;
 

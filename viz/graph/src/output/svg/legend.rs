@@ -1,5 +1,7 @@
 //! The legend: a sample of each element kind in the chart, and notes on anything not drawn.
 
+use raftlens_layout::internal::{Point, Rect};
+
 use super::markup::{Markup, TextStyle};
 use super::{Shading, edges, nodes};
 use crate::graph::annotations::Mark;
@@ -8,7 +10,6 @@ use crate::graph::heat::STEPS;
 use crate::graph::provenance::Provenance;
 use crate::graph::style::{self, Color, NODE_STYLES, SECONDARY_TEXT};
 use crate::graph::text::Line;
-use crate::layout::{Point, Rect};
 
 const SIZE: f64 = 10.5;
 const ROW: f64 = 20.0;

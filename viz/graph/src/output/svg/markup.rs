@@ -1,7 +1,8 @@
 //! XML writer that escapes attributes and text, so the output is well-formed for any content.
 
+use raftlens_layout::internal::{Point, Rect};
+
 use crate::graph::text::{Line, printable};
-use crate::layout::{Point, Rect};
 use crate::output::shapes::Anchor;
 pub(crate) use crate::output::shapes::TextStyle;
 

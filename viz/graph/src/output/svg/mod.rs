@@ -18,6 +18,8 @@ mod plot;
 mod shapes;
 mod stylesheet;
 
+use raftlens_layout::internal::{Direction, Placed, Point, Rect, Size};
+
 use crate::graph::flow_graph::{ChartKind, EdgeKind, FlowGraph};
 use crate::graph::heat::{Heat, HeatMap};
 use crate::graph::latency::Latency;
@@ -25,7 +27,6 @@ use crate::graph::provenance::NotExecuted;
 use crate::graph::style::{self, BACKGROUND, CLUSTER_SIZE, SECONDARY_TEXT};
 use crate::graph::text::Line;
 use crate::graph::{describe, units};
-use crate::layout::{Direction, Placed, Point, Rect, Size};
 use crate::output::draw_options::DrawOptions;
 use crate::output::measure::{CLUSTER_LINE, Scene, embolden};
 use ids::Ids;

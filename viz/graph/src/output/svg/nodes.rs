@@ -1,5 +1,7 @@
 //! Renders nodes: the shape for each kind, title, measurements and record fields.
 
+use raftlens_layout::internal::{Placed, Point, Rect};
+
 use super::ids::Ids;
 use super::markup::{Markup, TextStyle, number};
 use super::{Shading, authored};
@@ -10,7 +12,6 @@ use crate::graph::source_link::source_link;
 use crate::graph::style::{self, NOTE_SIZE, NodeStyle, SECONDARY_TEXT, TEXT, TITLE_SIZE};
 use crate::graph::text::Line;
 use crate::graph::{describe, failures};
-use crate::layout::{Placed, Point, Rect};
 use crate::output::measure::compact::{PlacedText, Role};
 use crate::output::measure::{
     FIELD_ROW, NOTE_LINE, NodeText, PAD_X, PAD_Y, RoundedOutline, Scene, TITLE_LINE,

@@ -1,5 +1,7 @@
 //! The page around a graph: the positions of the title, the plot and the legend.
 
+use raftlens_layout::internal::{Placed, Point, Rect, Size};
+
 use super::Shading;
 use super::legend::{self, Legend};
 use super::markup::{Markup, TextStyle};
@@ -9,7 +11,6 @@ use crate::graph::flow_graph::{ChartKind, FlowGraph};
 use crate::graph::source_link::sanitize_link;
 use crate::graph::style::{HEADING_SIZE, SECONDARY_TEXT, TEXT};
 use crate::graph::text::{Line, wrap};
-use crate::layout::{Placed, Point, Rect, Size};
 use crate::output::measure::{Scene, embolden};
 
 /// Size of a laptop window, in points.

@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use raftlens_layout::internal::{Point, Rect};
+
 use super::markup::{Markup, TextStyle, number};
 use crate::graph::distribution::{Distribution, PlotKind, Series};
 use crate::graph::flow_graph::EdgeKind;
@@ -9,7 +11,6 @@ use crate::graph::latency::Latency;
 use crate::graph::style::{self, CLUSTER_LINE, SECONDARY_TEXT};
 use crate::graph::text::Line;
 use crate::graph::units;
-use crate::layout::{Point, Rect};
 
 const FONT: TextStyle = TextStyle { class: "axis", size: 11.0, fill: SECONDARY_TEXT.light };
 /// Height of a line of text, in points.

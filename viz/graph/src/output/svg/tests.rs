@@ -1,10 +1,11 @@
 //! Tests that text fits its node, row, label or cluster in the widest fallback font.
 
+use raftlens_layout::internal::{Embedded, Layout};
+
 use super::page_layout::MARGIN;
 use super::*;
 use crate::DotOptions;
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowNode, NodeKind};
-use crate::layout::{Embedded, Layout};
 use crate::output::measure::{self, measure};
 
 /// Titles of all lengths and scripts, in every node kind.

@@ -7,13 +7,16 @@
 mod nodes;
 mod texts;
 
+use raftlens_layout::internal::{
+    ColumnGrid, FRAME_PADDING, LABEL_INDENT, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode,
+    limit_columns, track_room,
+};
+
 use super::{LABEL_LINE, Scene, hints, sized_edge};
 use crate::graph::describe;
 use crate::graph::flow_graph::{Cluster, EdgeId, EdgeKind, FlowGraph, NodeId};
 use crate::graph::style::MEASUREMENT_SIZE;
 use crate::graph::text::{Line, wrap_pinned};
-use crate::layout::columns::{ColumnGrid, FRAME_PADDING, LABEL_INDENT, limit_columns, track_room};
-use crate::layout::{Size, SizedCluster, SizedEdge, SizedGraph, SizedNode};
 use crate::output::svg::inner_width;
 use nodes::NodeWords;
 use texts::{FrameTitle, Widths};

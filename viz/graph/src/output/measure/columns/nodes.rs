@@ -1,12 +1,13 @@
 //! Measures a node in a column: its name, its line of figures and its notes, and below a rule its code.
 
+use raftlens_layout::internal::{Point, SizedNode};
+
 use super::texts::Widths;
 use crate::graph::annotations::Mark;
 use crate::graph::describe;
 use crate::graph::flow_graph::{FlowGraph, NodeId, NodeKind};
 use crate::graph::style::{CODE_SIZE, MEASUREMENT_SIZE, TITLE_SIZE};
 use crate::graph::text::{Line, code_lines, wrap_pinned};
-use crate::layout::{Point, SizedNode};
 use crate::output::measure::compact::{BASELINE, PlacedText, Role, joined};
 use crate::output::measure::{
     BOLD_WIDENING, MAX_FIELDS, NodeText, PAD_X, SHAPE_PADDING, TITLE_LINE, embolden, with_fields,

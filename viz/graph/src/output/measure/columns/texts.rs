@@ -1,10 +1,10 @@
 //! The widths that a text can be set in, and the title of a frame.
 
+use raftlens_layout::internal::{FRAME_PADDING, Point, Size};
+
 use crate::graph::flow_graph::{Cluster, FlowGraph};
 use crate::graph::style::{CLUSTER_SIZE, MEASUREMENT_SIZE};
 use crate::graph::text::{Line, longest_piece, wrap_pinned};
-use crate::layout::columns::FRAME_PADDING;
-use crate::layout::{Point, Size};
 use crate::output::measure::compact::{BASELINE, PlacedText, Role};
 use crate::output::measure::{BOLD_WIDENING, embolden};
 

@@ -13,11 +13,11 @@ mod omissions;
 mod span_runs;
 mod wording;
 
+use raftlens_layout::internal::{Indented, Layout as _, layout_violations};
+
 use super::*;
 use crate::graph::annotations::ChartLayout;
 use crate::graph::flow_graph::{EdgeKind, FlowNode, NodeKind};
-use crate::layout::Indented;
-use crate::layout::{Layout as _, layout_violations};
 use crate::output::draw::sized;
 use crate::{DrawOptions, Format, draw};
 

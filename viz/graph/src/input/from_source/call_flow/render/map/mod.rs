@@ -8,13 +8,14 @@ mod links;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use raftlens_layout::internal::EdgeHints;
+
 use super::Renderer;
 use crate::graph::flow_graph::{FlowNode, NodeKind};
 use crate::graph::style::TREE_TEXT_SIZE;
 use crate::graph::text::wrap_between_names;
 use crate::input::from_source::call_flow::labels;
 use crate::input::from_source::call_flow::program::{ProgramNode, ProgramRelation};
-use crate::layout::EdgeHints;
 use links::Link;
 
 /// Width of a note and of a field, in points of the widest font. Five such nodes fit a column of 900 px.
