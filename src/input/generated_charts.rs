@@ -1,6 +1,7 @@
 //! Draws the recipes of `dot/` for any run of the reference store, without its source.
 
-use raftlens_graph::internal::{DrawnWords, Edits};
+use raftlens_graph::internal::Edits;
+use raftlens_render::internal::DrawnWords;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::{CallFlow, CallFlowError, CallFlowOptions, FlowGraph, SpanSource};
 use serde::Deserialize;

@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use raftlens_graph::internal::sized;
 use raftlens_layout::internal::{Embedded, Layout as _, layout_violations};
+use raftlens_render::internal::sized;
 use raftlens_test_support::snapshot::assert_snapshot;
 use raftlens_viz::{DotOptions, FlowGraph};
 

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use raftlens_graph::internal::draw_with_geometry;
 use raftlens_graph::internal::recipe::Recipe;
+use raftlens_render::internal::draw_with_geometry;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::{CallFlow, CallFlowOptions, EdgeKind, FlowGraph, NodeKind, SpanSource};
 

@@ -1,10 +1,10 @@
 //! Writes the shapes and text of timelines and sequence diagrams as SVG, in a light and a dark theme.
 
-pub(crate) use raftlens_graph::internal::Anchor;
-use raftlens_graph::internal::{
+use raftlens_layout::internal::{Point, Rect};
+pub(crate) use raftlens_render::internal::Anchor;
+use raftlens_render::internal::{
     BACKGROUND, Color, FONT_STACK, Line, Markup, SECONDARY_TEXT, TEXT, number, wrap,
 };
-use raftlens_layout::internal::{Point, Rect};
 
 /// A colour and the name of its CSS variable.
 #[derive(Clone, Copy)]

@@ -1,7 +1,7 @@
 //! Lays out the text around a timeline, a sequence diagram or a waterfall: heading, legend and notes.
 
-use raftlens_graph::internal::{Anchor, Line};
 use raftlens_layout::internal::{Point, Rect};
+use raftlens_render::internal::{Anchor, Line};
 
 use crate::canvas::{Font, INK, Paint, QUIET, SMALL, Svg, WIDTH, with_arrows};
 

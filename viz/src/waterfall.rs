@@ -8,9 +8,9 @@ use std::ops::Range;
 
 use raftlens_analysis::internal::results::figures::{count, percent};
 use raftlens_analysis::internal::show::{RequestView, ViewRow};
-use raftlens_graph::internal::Anchor;
 use raftlens_layout::internal::{Point, Rect};
 use raftlens_model::internal::duration::write_duration;
+use raftlens_render::internal::Anchor;
 
 use crate::canvas::{
     FAILED, FAINT, FINDING, Font, GRID, GROUND, INK, MARGIN, OTHER, Paint, QUIET, SMALL, Svg, WAIT,

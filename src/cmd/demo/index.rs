@@ -3,8 +3,8 @@
 use raftlens_analysis::internal::results::figures::count;
 use raftlens_analysis::internal::results::wait_label;
 use raftlens_analysis::internal::show::JaegerExport;
-use raftlens_graph::internal::Markup;
 use raftlens_model::internal::duration::write_duration as duration;
+use raftlens_render::internal::Markup;
 use raftlens_tracer::analysis::{Analysis, Population, Request};
 
 use super::conditions::disk::FSYNC_DELAY;

@@ -1,8 +1,8 @@
 //! Draws the spans that Jaeger gets of one read, as rows with bars on one time axis.
 
-use raftlens_graph::internal::Markup;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration as duration;
+use raftlens_render::internal::Markup;
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
 
 /// Returns an HTML table of a trace in the Jaeger export; empty if that lacks the trace.

@@ -1,7 +1,7 @@
 //! The table of `--what-if` for the incident of the demo's page.
 
 use anyhow::Result;
-use raftlens_graph::internal::Markup;
+use raftlens_render::internal::Markup;
 use raftlens_tracer::model::TraceSet;
 
 use super::incident::{CAUSE, Incident};

@@ -17,8 +17,9 @@ use raftlens_analysis::internal::results::{ComparedPart, Comparison, PartChange,
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::{Document, Table};
 use raftlens_analysis::internal::show::{findings, read_modes};
-use raftlens_graph::internal::{ChangeKind, DiffChange, Difference, Previous, diff};
+use raftlens_graph::internal::{ChangeKind, DiffChange, Difference, diff};
 use raftlens_model::internal::duration::write_duration as duration;
+use raftlens_render::internal::Previous;
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_viz::{

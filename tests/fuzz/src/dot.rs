@@ -1,8 +1,8 @@
 //! The invariants of the DOT parser for arbitrary bytes. Shared by the fuzz targets and the
 //! `fuzz_seeds` test, which needs no fuzzer.
 
-use raftlens_graph::internal::sized;
 use raftlens_graph::{DotOptions, DrawOptions, FlowGraph, Format, draw};
+use raftlens_render::internal::sized;
 
 /// Target names, which are also the names of the seed directories.
 pub const TARGETS: [&str; 2] = ["dot", "macros"];

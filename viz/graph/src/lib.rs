@@ -31,33 +31,37 @@
 mod call_tree;
 mod collapse;
 mod compare;
-mod dot;
 #[cfg(feature = "source")]
 mod fences;
+mod flow_graph;
 #[cfg(feature = "source")]
 pub mod from_source;
-mod graph;
 mod input;
 #[doc(hidden)]
 pub mod internal;
 #[cfg(feature = "source")]
 mod mermaid;
-mod output;
+mod span_source;
+#[cfg(feature = "stored-words")]
+mod stored_words;
 
 #[cfg(feature = "source")]
 mod written_chart;
 
 pub use {graphviz_rust, petgraph};
 
-pub use dot::DotError;
-pub use graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
-pub use graph::heat::Heat;
-pub use graph::span_source::SpanSource;
+pub use flow_graph::{FlowGraph, draw};
 pub use input::from_dot::DotOptions;
 pub use input::from_spans::{FromTraceError, Options};
-pub use output::draw::{DrawError, DrawOptions, Engine, Format, draw};
-#[cfg(feature = "pdf")]
-pub use output::picture::pdf;
-#[cfg(feature = "png")]
-pub use output::picture::{Picture, PictureError, PictureOptions, png};
+pub use input::parse::DotError;
 pub use raftlens_layout::internal::Direction;
+pub use raftlens_render::internal::Heat;
+#[cfg(feature = "pdf")]
+pub use raftlens_render::internal::pdf;
+pub use raftlens_render::internal::{DrawError, DrawOptions, Engine, Format};
+pub use raftlens_render::internal::{
+    EdgeId, EdgeKind, FlowEdge, FlowNode, Flowchart, NodeId, NodeKind,
+};
+#[cfg(feature = "png")]
+pub use raftlens_render::internal::{Picture, PictureError, PictureOptions, png};
+pub use span_source::SpanSource;

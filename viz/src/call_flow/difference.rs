@@ -1,8 +1,9 @@
 //! The call flow of two runs: the chart of the later one, with what has changed and a finding.
 
 use raftlens_analysis::internal::attribution::{assemble, attribute, is_read};
-use raftlens_graph::internal::{Distribution, PlotKind, Scope};
+use raftlens_graph::internal::Scope;
 use raftlens_model::internal::assemble::Assembly;
+use raftlens_render::internal::{Distribution, PlotKind};
 use raftlens_tracer::analysis::{Analysis, Finding};
 use raftlens_tracer::model::TraceSet;
 

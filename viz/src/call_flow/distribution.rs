@@ -3,9 +3,9 @@
 use std::collections::HashSet;
 
 use raftlens_analysis::internal::show::{call_time_ns, plotted_part};
-use raftlens_graph::internal::{Distribution, PlotKind, Sample, Series};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::SpanView as _;
+use raftlens_render::internal::{Distribution, PlotKind, Sample, Series};
 use raftlens_tracer::analysis::{ComponentPart, Finding, Predicate, Test};
 use raftlens_tracer::model::{Attribute, TraceId, Value, find};
 

@@ -2,12 +2,13 @@
 
 use std::collections::HashSet;
 
-use raftlens_graph::internal::{Distribution, ReportSummary, Scope};
+use raftlens_graph::internal::Scope;
 use raftlens_graph::{FlowGraph, NodeId};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::operation::operation_of;
 use raftlens_model::internal::operation_names::is_name_of;
 use raftlens_model::internal::routes::is_route_of;
+use raftlens_render::internal::{Distribution, ReportSummary};
 use raftlens_tracer::analysis::{
     Basis, Component, ComponentPart, Confidence, Finding, Pattern, Place,
 };

@@ -5,9 +5,9 @@
 
 use raftlens_analysis::internal::results::figures::percent;
 use raftlens_analysis::internal::results::{ReadBudget, ReadStage, StageTime};
-use raftlens_graph::internal::{Mark, ReportSummary};
 use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
 use raftlens_model::internal::duration::write_duration;
+use raftlens_render::internal::{Mark, ReportSummary};
 use raftlens_tracer::analysis::Finding;
 
 /// Maximum number of stores that the subtitle names.

@@ -7,11 +7,9 @@ use raftlens_analysis::internal::attribution::{
     StepKind, budgeted_steps, is_one_way_task, is_read, is_store_span,
 };
 use raftlens_analysis::internal::results::wait_label;
-use raftlens_graph::internal::SpanContexts;
-use raftlens_graph::internal::{
-    ContextId, Distribution, PlotKind, RootOperation, Scope, TreeChart,
-};
+use raftlens_graph::internal::{ContextId, RootOperation, Scope, SpanContexts, TreeChart};
 use raftlens_model::internal::assemble::Assembly;
+use raftlens_render::internal::{Distribution, PlotKind};
 use raftlens_tracer::analysis::{ComponentPart, Finding};
 use raftlens_tracer::model::TraceId;
 

@@ -4,8 +4,8 @@ use std::fmt::Write as _;
 use std::ops::Range;
 
 use raftlens_analysis::internal::results::{MemberCurve, SignalPlot};
-use raftlens_graph::internal::Anchor;
 use raftlens_layout::internal::Point;
+use raftlens_render::internal::Anchor;
 
 use super::{SMALL, draw_cells};
 use crate::canvas::{FAINT, FINDING, Font, INK, MEMBERS, Paint, QUIET, Svg};

@@ -5,9 +5,9 @@ use std::fmt::Write as _;
 
 use raftlens_analysis::internal::results::SignalPlot;
 use raftlens_analysis::internal::show::{Emphasis, Incident, Requests};
-use raftlens_graph::internal::{Anchor, number, units};
 use raftlens_layout::internal::Point;
 use raftlens_model::internal::duration::write_duration;
+use raftlens_render::internal::{Anchor, number, units};
 use raftlens_tracer::model::TraceId;
 
 use super::curves::{self, Stroke};

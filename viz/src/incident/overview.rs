@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use raftlens_analysis::internal::results::SignalPlot;
 use raftlens_analysis::internal::show::{Incident, Overview, OverviewPlot};
-use raftlens_graph::internal::Anchor;
 use raftlens_layout::internal::{Point, Rect};
+use raftlens_render::internal::Anchor;
 
 use super::curves::{self, Stroke};
 use super::latency::{self, Axis};

@@ -1,9 +1,9 @@
 //! The call flow of `raftlens draw`, with the position and the requests of each node.
 
-use raftlens_graph::internal::{Geometry, draw_with_geometry};
 use raftlens_graph::{DrawOptions, NodeId};
 use raftlens_layout::internal::Rect;
 use raftlens_model::internal::assemble::Assembly;
+use raftlens_render::internal::{Geometry, draw_with_geometry};
 use raftlens_tracer::model::Span;
 
 use super::content::Content;

@@ -238,6 +238,6 @@ fn compress(document: &impl Serialize) -> Result<String, FileError> {
 
 /// Escapes text for HTML content.
 fn escape_html(text: &str) -> String {
-    let text = raftlens_graph::internal::printable(text);
+    let text = raftlens_render::internal::printable(text);
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

@@ -5,8 +5,8 @@
 //! preference.
 
 use raftlens_analysis::internal::show::{Emphasis, Label};
-use raftlens_graph::internal::{Anchor, Line};
 use raftlens_layout::internal::{Point, Rect};
+use raftlens_render::internal::{Anchor, Line};
 
 use crate::canvas::{BOLD_FACTOR, SMALL, wrap_within};
 

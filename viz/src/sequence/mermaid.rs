@@ -6,8 +6,8 @@
 use std::ops::Range;
 
 use raftlens_analysis::internal::show::{Emphasis, Label, MessageKind, RequestView};
-use raftlens_graph::internal::printable;
 use raftlens_model::internal::duration::write_duration;
+use raftlens_render::internal::printable;
 
 const INFERRED: &str = "(inferred)";
 /// Maximum length of a line of text, in characters.

@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use raftlens_analysis::internal::show::{
     Activation, ActivationKind, Emphasis, MessageKind, RequestView,
 };
-use raftlens_graph::internal::{Anchor, Line};
 use raftlens_layout::internal::{Point, Rect};
+use raftlens_render::internal::{Anchor, Line};
 
 use super::axes::{AXIS_X, MIN_LABEL_WIDTH, TimeAxis, columns, prefers_left};
 use super::labels::{DETAIL_SIZE, Obstacles, Placed, Text, extent};

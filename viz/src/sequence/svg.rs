@@ -3,9 +3,9 @@
 use raftlens_analysis::internal::show::{
     Activation, ActivationKind, Emphasis, Label, Message, MessageKind, RequestView,
 };
-use raftlens_graph::internal::{Anchor, Line};
 use raftlens_layout::internal::{Point, Rect};
 use raftlens_model::internal::duration::write_duration;
+use raftlens_render::internal::{Anchor, Line};
 
 use super::axes::{AXIS_X, columns};
 use super::labels::{DETAIL_SIZE, LINE_HEIGHT, Placed};

@@ -8,7 +8,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use raftlens_core::Tracer;
 use raftlens_core::sim::script::play_with;
 use raftlens_core::sim::{Asked, NodeEvent, OpId, Watch, World};
-use raftlens_graph::internal::Latency;
+use raftlens_render::internal::Latency;
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::simulated::Recorder;
 use raftlens_viz::{FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Options};

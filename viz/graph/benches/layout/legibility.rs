@@ -1,9 +1,10 @@
 //! Measures the effective font size of whole-system charts fitted to a laptop screen: ours as
 //! `raftlens draw` collapses it, and `dot`'s layout of the same graph.
 
-use raftlens_graph::internal::{CollapseOptions, fitted_font_size};
+use raftlens_graph::internal::CollapseOptions;
 use raftlens_graph::{DrawOptions, FlowGraph, Format, Options as TraceOptions, draw};
 use raftlens_model::{Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value};
+use raftlens_render::internal::fitted_font_size;
 
 use crate::corpus::Random;
 use crate::table::{Row, Table};

@@ -8,8 +8,9 @@
 
 use std::ops::Range;
 
-use crate::graph::cluster::Cluster;
-use crate::graph::flow_graph::{FlowGraph, NodeId};
+use raftlens_render::internal::{Cluster, NodeId};
+
+use crate::FlowGraph;
 
 /// A call, or a block around some.
 #[derive(Clone, Debug)]

@@ -10,12 +10,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use petgraph::Direction::Incoming;
+use raftlens_render::internal::{
+    CollapsedGroup, DEFAULT_MAX_NODES, FlowEdge, FlowNode, GroupMember, NodeId, units,
+};
 
+use crate::FlowGraph;
 use crate::call_tree::names::{ExpandError, similar_names};
-use crate::call_tree::select::{DEFAULT_MAX_NODES, Frontier};
-use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
-use crate::graph::flow_graph::{FlowEdge, FlowGraph, FlowNode, NodeId};
-use crate::graph::units;
+use crate::call_tree::select::Frontier;
 
 /// The groups may take 1/N of the node limit. The value is a choice.
 const GROUP_DIVISOR: usize = 3;
@@ -173,7 +174,7 @@ fn groups<'a>(graph: &'a FlowGraph, kept: &[NodeId], max_groups: usize) -> Group
 
 /// Returns the graph with one node for each group.
 fn with_groups(graph: &FlowGraph, groups: &Groups<'_>) -> FlowGraph {
-    let mut collapsed = graph.empty_copy();
+    let mut collapsed = FlowGraph::from(graph.empty_copy());
     let mut kept_ids = vec![Some(NodeId::end()); graph.node_count()];
     groups.values().flatten().for_each(|member| kept_ids[member.index()] = None);
     for (id, node) in graph.nodes() {

@@ -1,7 +1,8 @@
 //! Tests of collapsing: which nodes are retained, which are grouped, and that nothing is lost.
 
+use raftlens_render::internal::{EdgeKind, FlowEdge, FlowNode, NodeId};
+
 use super::*;
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowNode, NodeId};
 
 /// A front-end service that calls `services` others with `each` operations each; the first ones
 /// take most of the time.

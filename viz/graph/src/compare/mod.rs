@@ -2,20 +2,22 @@
 //!
 //! The graphs may be two runs or two versions of a chart. Nodes are matched by owner and identity;
 //! edges by endpoints, kind, hand-off and ports. The union of both graphs is laid out once; with
-//! the first graph's positions as [`Previous`](crate::output::previous::Previous), unchanged nodes stay in place.
+//! the first graph's positions as `Previous`, unchanged nodes stay in place.
 //! Colour is not the only cue: changes are also labelled, and removed elements are dashed.
 
 mod shift;
 
 use std::collections::HashMap;
 
-use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
-use crate::graph::latency::Latency;
-use crate::graph::provenance::Provenance;
-use crate::graph::units;
+use raftlens_render::internal::{
+    EdgeId, EdgeKind, FlowEdge, FlowNode, Latency, NodeId, Provenance, units,
+};
+
+use shift::shift;
+
+use crate::FlowGraph;
 
 pub use shift::Shift;
-use shift::shift;
 
 /// Minimum reported change, as a fraction of the previous median.
 pub(crate) const MIN_RELATIVE_CHANGE: f64 = 0.10;

@@ -6,7 +6,7 @@
 //! latencies are far from normally distributed. It estimates the probability that a duration from
 //! the second sample exceeds one from the first.
 
-use crate::graph::latency::Latency;
+use raftlens_render::internal::Latency;
 
 /// Minimum sample size on each side. Below it, the normal approximation does not hold.
 const MIN_SAMPLE_SIZE: u64 = 8;

@@ -1,8 +1,9 @@
 //! Tests of graph diffs: matching, and the marks for added, removed, slower and faster elements.
 
+use raftlens_render::internal::{DrawOptions, draw};
+
 use super::*;
 use crate::input::chart::Chart;
-use crate::{DrawOptions, draw};
 
 fn run(edges: &[(&str, &str, u64)]) -> FlowGraph {
     let mut graph = FlowGraph::new("run");

@@ -9,11 +9,13 @@
 
 pub(crate) mod convert;
 
+use raftlens_render::internal::{EdgeKind, FlowEdge, FlowNode, NodeKind};
 use thiserror::Error;
 
-use crate::dot::parse::{self, DotError};
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeKind};
-use crate::input::from_dot::{self, DotOptions};
+use crate::FlowGraph;
+use crate::input::from_dot::DotOptions;
+use crate::input::parse::DotError;
+use crate::input::{from_dot, parse};
 
 /// A reference chart.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

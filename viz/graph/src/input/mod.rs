@@ -5,3 +5,5 @@ pub(crate) mod from_dot;
 #[cfg(feature = "source")]
 pub(crate) mod from_source;
 pub(crate) mod from_spans;
+pub(crate) mod parse;
+pub(crate) mod preprocess;

@@ -1,4 +1,4 @@
-//! Builds a [`Flowchart`] from statements: merges declarations, and resolves subgraphs and styles.
+//! Builds a [`MermaidChart`] from statements: merges declarations, and resolves subgraphs and styles.
 //!
 //! A node belongs to the first subgraph to end among those that mention it, as in Mermaid. The same
 //! rule nests subgraphs. IDs are resolved last, since a statement may precede what it refers to.
@@ -13,7 +13,9 @@ use super::label::LabelMarkup;
 use super::link::MermaidLink;
 use super::node::Mention;
 use super::style::Colors;
-use super::{Flowchart, MermaidEdge, MermaidError, MermaidErrorKind, MermaidNode, MermaidSubgraph};
+use super::{
+    MermaidChart, MermaidEdge, MermaidError, MermaidErrorKind, MermaidNode, MermaidSubgraph,
+};
 
 /// A subgraph whose `end` has not been read.
 struct OpenSubgraph<'a> {
@@ -169,7 +171,7 @@ impl<'a> Builder<'a> {
         mut self,
         title: Option<String>,
         direction: Direction,
-    ) -> Result<Flowchart, MermaidError> {
+    ) -> Result<MermaidChart, MermaidError> {
         if let Some(subgraph) = self.open.last() {
             return Err(subgraph.start.error(MermaidErrorKind::UnclosedSubgraph));
         }
@@ -196,7 +198,7 @@ impl<'a> Builder<'a> {
         }
 
         let Builder { edges, skipped_lines, .. } = self;
-        Ok(Flowchart { title, direction, nodes, edges, subgraphs, skipped_lines })
+        Ok(MermaidChart { title, direction, nodes, edges, subgraphs, skipped_lines })
     }
 
     /// Sets the parent of each subgraph, except where that would close a cycle.

@@ -27,7 +27,7 @@ pub(crate) use shape::MermaidShape;
 
 /// A flowchart. Nodes, edges and subgraphs are in the order of their first mention.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Flowchart {
+pub(crate) struct MermaidChart {
     /// The title in the front matter.
     pub(crate) title: Option<String>,
     pub(crate) direction: Direction,
@@ -56,7 +56,7 @@ pub(crate) struct MermaidNode {
     colors: style::Colors,
 }
 
-/// An edge between two indices of [`Flowchart::nodes`].
+/// An edge between two indices of [`MermaidChart::nodes`].
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct MermaidEdge {
     pub(crate) from: usize,

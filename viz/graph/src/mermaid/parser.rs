@@ -9,13 +9,13 @@ use super::label::LabelMarkup;
 use super::link::read_link;
 use super::node::{read_id, read_mention};
 use super::style::Colors;
-use super::{Flowchart, MermaidError, MermaidErrorKind, is_flowchart, source};
+use super::{MermaidChart, MermaidError, MermaidErrorKind, is_flowchart, source};
 
 /// The keywords that Mermaid rejects as a node ID.
 const RESERVED: [&str; 6] = ["end", "subgraph", "style", "classDef", "class", "linkStyle"];
 
-/// Parses a flowchart. Unknown statements are skipped, and listed in [`Flowchart::skipped_lines`].
-pub(crate) fn parse(text: &str) -> Result<Flowchart, MermaidError> {
+/// Parses a flowchart. Unknown statements are skipped, and listed in [`MermaidChart::skipped_lines`].
+pub(crate) fn parse(text: &str) -> Result<MermaidChart, MermaidError> {
     if text.len() > MAX_BYTES {
         return Err(Cursor::new(text).error(MermaidErrorKind::TooLarge));
     }

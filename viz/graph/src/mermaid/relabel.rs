@@ -1,10 +1,11 @@
 //! Writes the statement that adds a line to the label of a node.
 
+use raftlens_render::internal::printable;
+
 use super::label::{LabelMarkup, tag_start};
 use super::node::ShapeSyntax;
 use super::source::is_keyword_character;
-use super::{Flowchart, MermaidNode};
-use crate::graph::text::printable;
+use super::{MermaidChart, MermaidNode};
 
 /// The names of the shapes that Mermaid draws without their label.
 const SHAPES_WITHOUT_LABEL: &str = "sm-circ start small-circle fr-circ stop framed-circle fork join \
@@ -12,7 +13,7 @@ const SHAPES_WITHOUT_LABEL: &str = "sm-circ start small-circle fr-circ stop fram
     crossed-circle";
 
 impl MermaidNode {
-    /// Whether Mermaid draws the label of this node, and so the line that [`Flowchart::relabel`] adds.
+    /// Whether Mermaid draws the label of this node, and so the line that [`MermaidChart::relabel`] adds.
     pub(crate) fn shows_label(&self) -> bool {
         if self.is_subgraph {
             return false;
@@ -22,7 +23,7 @@ impl MermaidNode {
     }
 }
 
-impl Flowchart {
+impl MermaidChart {
     /// Returns one line of Mermaid, without a line break, to append to the chart. It declares `node`
     /// again, with `text` as one more line of its label. It is empty if there is no such node.
     ///

@@ -5,7 +5,8 @@ use rand::{RngExt, SeedableRng};
 
 use super::error::{MAX_BYTES, MAX_DEPTH};
 use super::*;
-use crate::{DotOptions, FlowGraph};
+use crate::DotOptions;
+use crate::FlowGraph;
 
 /// A chart with most of the syntax.
 const SAMPLE: &str = r#"---
@@ -35,11 +36,11 @@ flowchart LR
   click db "https://example.com/a;b"
 "#;
 
-fn chart(body: &str) -> Flowchart {
+fn chart(body: &str) -> MermaidChart {
     parse(&format!("graph TD\n{body}")).unwrap()
 }
 
-fn ids(chart: &Flowchart) -> Vec<&str> {
+fn ids(chart: &MermaidChart) -> Vec<&str> {
     chart.nodes.iter().map(|node| node.id.as_str()).collect()
 }
 

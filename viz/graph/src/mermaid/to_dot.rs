@@ -2,9 +2,10 @@
 
 use std::collections::HashMap;
 
+use raftlens_render::internal::escape::quoted;
+
 use super::style::Colors;
-use super::{Flowchart, MermaidEdge, MermaidNode, MermaidShape};
-use crate::dot::escape::quoted;
+use super::{MermaidChart, MermaidEdge, MermaidNode, MermaidShape};
 
 /// Maximum length of a label, in characters. Escaped, it fits Graphviz's 16,384 bytes for a string.
 const MAX_LABEL_CHARACTERS: usize = 3_000;
@@ -15,7 +16,7 @@ enum ToDotStep {
     Close,
 }
 
-impl Flowchart {
+impl MermaidChart {
     /// Returns the chart as DOT, with the Mermaid IDs as node names.
     ///
     /// An edge to a subgraph goes to its first node. If it has none, the subgraph becomes a node.

@@ -3,15 +3,12 @@
 //! No byte of the author's changes. The figures are a block between two comments at the end of the chart, which
 //! declares each node that ran again, with one more line in its label.
 
+use raftlens_render::internal::{DotAttribute, FlowNode, Latency, Shape, escape, units};
+
 use super::findings::Findings;
 use super::read::{ChartEnd, ChartFile, ChartLanguage, ReadPlace};
-use crate::dot::escape;
-use crate::dot::preprocess::Macros;
-use crate::graph::authored::{DotAttribute, Shape};
-use crate::graph::flow_graph::FlowNode;
-use crate::graph::latency::Latency;
-use crate::graph::units;
-use crate::mermaid::Flowchart;
+use crate::input::preprocess::Macros;
+use crate::mermaid::MermaidChart;
 
 /// The first and the last line of a block, in Mermaid and in DOT.
 const MERMAID_MARKS: [&str; 2] = [
@@ -26,7 +23,7 @@ const DOT_MARKS: [&str; 2] = [
 /// What it takes to declare the nodes of a chart again.
 #[derive(Debug)]
 pub(super) enum Labels {
-    Mermaid(Flowchart),
+    Mermaid(MermaidChart),
     Dot { labels: Vec<DotLabel>, macros: Macros },
 }
 

@@ -1,6 +1,7 @@
 //! The results of a check: a verdict on each node and edge, and the sentences that report them.
 
-use crate::graph::latency::Latency;
+use raftlens_render::internal::Latency;
+
 use crate::written_chart::check::{CheckReport, Mismatch};
 
 /// The results for one chart.

@@ -1,7 +1,8 @@
 //! Marks which parts of a checked chart a log or metrics have data for.
 
-use crate::graph::flow_graph::FlowGraph;
-use crate::graph::provenance::Provenance;
+use raftlens_render::internal::Provenance;
+
+use crate::FlowGraph;
 
 /// Marks each node without a figure as having no data. A log covers little of what ran, so it may still have run.
 pub fn mark_silent(graph: &mut FlowGraph) {

@@ -4,7 +4,9 @@
 
 use std::collections::HashMap;
 
-use crate::graph::flow_graph::{FlowEdge, FlowGraph, FlowNode, NodeId};
+use raftlens_render::internal::{FlowEdge, FlowNode, NodeId};
+
+use crate::FlowGraph;
 use crate::input::chart::Chart;
 use crate::written_chart::{Findings, WrittenChart, mark};
 

@@ -1,6 +1,6 @@
 //! What a check needs of a chart in any language: its nodes and edges, with their lines and their meanings.
 
-use crate::graph::flow_graph::FlowGraph;
+use crate::FlowGraph;
 use crate::input::chart::{Chart, ChartNode};
 
 /// One chart of a file.

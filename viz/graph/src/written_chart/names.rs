@@ -1,7 +1,8 @@
 //! Lists the names that a node of a hand-written chart may stand for, the most specific first.
 
+use raftlens_render::internal::letters;
+
 use super::model::{ModelRole, WrittenChart, has_class};
-use crate::graph::spelling::letters;
 use crate::input::chart::ChartNode;
 
 /// The classes by which an author declares that a node is an item of the source.

@@ -2,11 +2,14 @@
 
 use std::collections::HashMap;
 
+use raftlens_render::internal::{
+    EdgeId, EdgeKind, FlowEdge, FlowNode, NodeId, Presence, Provenance,
+};
+
 use super::figures::{self, DotLabel};
 use super::findings::{Findings, Found};
 use super::model::WrittenChart;
-use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
-use crate::graph::provenance::{Presence, Provenance};
+use crate::FlowGraph;
 use crate::input::from_dot::html;
 use crate::input::from_dot::label::Substitutions;
 

@@ -1,5 +1,6 @@
 //! Finds what a chart omits: the calls between its nodes, and the steps with much of the time.
 
+use raftlens_render::internal::units;
 use raftlens_source::CallKind;
 
 use super::check::Mismatch;
@@ -8,7 +9,6 @@ use super::figures;
 use super::findings::{Found, Remark};
 use super::names::Match;
 use super::verdicts::Judge;
-use crate::graph::units;
 
 /// Maximum number of notes on undrawn steps. A report has as many findings.
 const MAX_NOTES: usize = 3;

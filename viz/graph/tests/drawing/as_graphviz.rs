@@ -8,8 +8,8 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-use raftlens_graph::internal::AuthoredGraph;
 use raftlens_graph::{DotOptions, DrawOptions, FlowGraph, Format, draw};
+use raftlens_render::internal::AuthoredGraph;
 use serde_json::Value;
 
 /// The structure that both parsers must agree on.

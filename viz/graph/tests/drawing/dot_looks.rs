@@ -2,9 +2,9 @@
 //! styles are simplified and counted.
 
 use expect_test::expect;
-use raftlens_graph::internal::sized;
 use raftlens_graph::{DotOptions, DrawOptions, FlowGraph, draw};
 use raftlens_layout::internal::Size;
+use raftlens_render::internal::sized;
 
 use crate::labels::labels_with;
 

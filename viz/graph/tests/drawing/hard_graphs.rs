@@ -8,12 +8,12 @@
 )]
 
 use expect_test::expect;
-use raftlens_graph::internal::sized;
 use raftlens_graph::{DotOptions, DrawOptions, EdgeKind, FlowGraph, Format, NodeKind, draw};
 use raftlens_layout::internal::{
     EdgeHints, Embedded, Layout, LayoutError, Point, Size, SizedCluster, SizedEdge, SizedGraph,
     SizedNode, layout_violations,
 };
+use raftlens_render::internal::sized;
 
 use crate::fixtures::{add_node, connect};
 

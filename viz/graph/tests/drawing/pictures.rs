@@ -1,9 +1,9 @@
 //! PNG and PDF output: text without installed fonts, size limits and errors.
 
-use raftlens_graph::internal::PictureFonts;
 use raftlens_graph::{
     DrawOptions, FlowGraph, FlowNode, PictureError, PictureOptions, draw, pdf, png,
 };
+use raftlens_render::internal::PictureFonts;
 use resvg::tiny_skia::Pixmap;
 
 use crate::fixtures::chart;

@@ -1,7 +1,7 @@
 //! Aspect ratios, and layout stability given a previous `-f layout-json` layout.
 
-use raftlens_graph::internal::Previous;
 use raftlens_graph::{DotOptions, DrawOptions, FlowGraph, Format, draw};
+use raftlens_render::internal::Previous;
 use serde_json::Value;
 
 fn graph(dot: &str) -> FlowGraph {

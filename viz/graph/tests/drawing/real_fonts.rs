@@ -9,8 +9,8 @@
 
 use std::path::PathBuf;
 
-use raftlens_graph::internal::sized;
 use raftlens_graph::{DrawOptions, FlowGraph, FlowNode, draw};
+use raftlens_render::internal::sized;
 
 /// Returns the Linux font directories, and an optional configured one.
 fn dirs() -> Vec<PathBuf> {
@@ -74,7 +74,7 @@ const FONTS: [&str; 6] = [
 fn every_line_fits_in_every_font() {
     let mut measured = 0;
     for name in FONTS {
-        let own = "fonts/RaftlensSans.ttf";
+        let own = "../render/fonts/RaftlensSans.ttf";
         let data = if name.starts_with("Raftlens") { std::fs::read(own).ok() } else { file(name) };
         let Some(data) = data else {
             eprintln!("not measured: {name} is not installed");

@@ -2,9 +2,9 @@
 
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
-use raftlens_graph::internal::{Graphviz, sized};
 use raftlens_graph::{DrawOptions, FlowGraph, Format, draw};
 use raftlens_layout::internal::{Embedded, Layout, Placed, SizedGraph, layout_violations};
+use raftlens_render::internal::{Graphviz, sized};
 
 use crate::fixtures::{CHARTS, chart};
 

@@ -4,7 +4,7 @@ use std::fs;
 
 use raftlens_graph::FlowGraph;
 use raftlens_graph::from_source::{FlowOptions, PartKind, SourceGraph, callers_graph};
-use raftlens_graph::internal::Tone;
+use raftlens_render::internal::Tone;
 
 /// A drawing program with a cycle: the canvas calls the history, which calls the document, which
 /// calls the canvas.

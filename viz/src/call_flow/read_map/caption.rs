@@ -1,7 +1,7 @@
 //! Writes the title, the subtitle and the legend of the map.
 
 use raftlens_graph::FlowGraph;
-use raftlens_graph::internal::{ReportSummary, Tone, units};
+use raftlens_render::internal::{ReportSummary, Tone, units};
 use raftlens_tracer::analysis::Finding;
 
 use super::stops::Stop;

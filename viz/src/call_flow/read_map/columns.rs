@@ -3,8 +3,9 @@
 //! The map of a finding compares like with like: a mean is over the reads that passed its row, and the other
 //! reads are those outside all findings. For two runs it is over all reads, so that a column adds up to its total.
 
-use raftlens_graph::internal::{Latency, MapCell, MapColumn, RouteMap, change_between, units};
+use raftlens_graph::internal::change_between;
 use raftlens_graph::{FlowGraph, NodeId};
+use raftlens_render::internal::{Latency, MapCell, MapColumn, RouteMap, units};
 use raftlens_tracer::analysis::Finding;
 
 use super::caption::counted;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_graph::internal::{MapRow, Mark, RouteMap, Tone, Track, units};
 use raftlens_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 use raftlens_model::read_stages::StageRole;
+use raftlens_render::internal::{MapRow, Mark, RouteMap, Tone, Track, units};
 use raftlens_tracer::analysis::WaitState;
 
 use super::stops::{Stop, Stops};

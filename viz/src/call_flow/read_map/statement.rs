@@ -5,8 +5,8 @@
 use raftlens_analysis::internal::attribution::Attribution;
 use raftlens_analysis::internal::results::StatementRow::*;
 use raftlens_analysis::internal::results::{StatementRow, StatementTimes};
-use raftlens_graph::internal::Mark;
 use raftlens_graph::{FlowGraph, FlowNode};
+use raftlens_render::internal::Mark;
 
 use super::stops::Stop;
 use super::way::Way;

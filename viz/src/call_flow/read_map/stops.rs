@@ -7,9 +7,9 @@ use Stop::{
     Wait,
 };
 use raftlens_analysis::internal::results::StatementRow;
-use raftlens_graph::internal::Track;
 use raftlens_model::internal::read_stages;
 use raftlens_model::read_stages::{STAGES, StageRole};
+use raftlens_render::internal::Track;
 use raftlens_tracer::analysis::WaitState::{self, *};
 
 /// A row of the map.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use raftlens_analysis::internal::attribution::{Attribution, SharedRounds};
 use raftlens_analysis::internal::results::StatementTimes;
-use raftlens_graph::internal::Latency;
+use raftlens_render::internal::Latency;
 use raftlens_tracer::analysis::WaitState;
 use raftlens_tracer::model::TraceId;
 

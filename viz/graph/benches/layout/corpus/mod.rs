@@ -17,9 +17,9 @@ pub(crate) mod layered;
 mod random;
 mod written;
 
-use raftlens_graph::internal::sized;
 use raftlens_graph::{Direction, DotOptions, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeKind};
 use raftlens_layout::internal::SizedGraph;
+use raftlens_render::internal::sized;
 
 pub(crate) use random::Random;
 

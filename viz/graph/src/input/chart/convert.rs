@@ -1,12 +1,12 @@
 //! Converts a DOT document to a chart: cluster titles become owners and ports become fields.
 
+use raftlens_render::internal::{Cell, EdgeKind, NodeKind};
+
 use super::{Chart, ChartEdge, ChartError, ChartNode};
-use crate::dot::parse::{Document, Edge, EdgeEnd, LayeredAttributes, Value};
-use crate::graph::authored::Cell;
-use crate::graph::flow_graph::{EdgeKind, NodeKind};
 use crate::input::from_dot::clusters::Clusters;
 use crate::input::from_dot::label::{self, Substitutions};
 use crate::input::from_dot::record;
+use crate::input::parse::{Document, Edge, EdgeEnd, LayeredAttributes, Value};
 
 /// The sides and corners of a node, which DOT accepts as ports.
 const COMPASS_POINTS: [&str; 10] = ["n", "ne", "e", "se", "s", "sw", "w", "nw", "c", "_"];

@@ -62,8 +62,11 @@ fn edges_have_kind_and_field() {
 fn a_chart_is_a_graph_and_its_dot_is_the_same_chart() {
     let chart = Chart::parse(CHART).unwrap();
     let graph = FlowGraph::from(&chart);
-    let options = crate::DrawOptions { format: crate::Format::Dot, ..Default::default() };
-    let again = Chart::parse(&crate::draw(&graph, &options).unwrap()).unwrap();
+    let options = raftlens_render::internal::DrawOptions {
+        format: raftlens_render::internal::Format::Dot,
+        ..Default::default()
+    };
+    let again = Chart::parse(&raftlens_render::internal::draw(&graph, &options).unwrap()).unwrap();
     let nodes = |chart: &Chart| -> Vec<(String, Vec<String>, NodeKind)> {
         let mut all: Vec<_> = (chart.boxes.iter())
             .map(|of| (of.id.clone(), of.owner.clone(), of.kind.clone()))

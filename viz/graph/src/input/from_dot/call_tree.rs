@@ -5,17 +5,19 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use raftlens_render::internal::describe::{CONDITION_WIDTH, NOTE_WIDTH};
+use raftlens_render::internal::{
+    ChartLayout, FlowEdge, FlowNode, Frames, MEASUREMENT_SIZE, Mark, NodeId, NodeKind,
+    wrap_at_spaces,
+};
+
 use super::clusters::Clusters;
 use super::label::Substitutions;
 use super::{attribute_text, text_lines};
-use crate::dot::parse::{self, Document, Value};
-use crate::dot::preprocess::Source;
-use crate::graph::annotations::{ChartLayout, Mark};
-use crate::graph::cluster::Frames;
-use crate::graph::describe::{CONDITION_WIDTH, NOTE_WIDTH};
-use crate::graph::flow_graph::{FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
-use crate::graph::style::MEASUREMENT_SIZE;
-use crate::graph::text::wrap_at_spaces;
+use crate::FlowGraph;
+use crate::input::parse;
+use crate::input::parse::{Document, Value};
+use crate::input::preprocess::Source;
 
 /// The attributes that hold the content of a chart; all others are styles.
 const CONTENT: [&str; 10] =
@@ -42,12 +44,14 @@ pub(crate) fn restore(document: &Document, mut authored: FlowGraph) -> FlowGraph
 
     let mut graph = native(document, &authored, &order);
     let mut is_tree = make_tree(&mut graph, layout);
-    let written =
-        parse::document(&Source::plain(crate::dot::write(&graph, None, crate::Heat::None), None));
+    let written = parse::document(&Source::plain(
+        raftlens_render::internal::write(&graph, None, raftlens_render::internal::Heat::None),
+        None,
+    ));
 
     // Only the indented layout draws an author's styles.
     if !written.is_ok_and(|written| styles(document).is_subset(&styles(&written))) {
-        graph = authored.subgraph(order.into_iter());
+        graph = authored.subgraph(order.into_iter()).into();
         is_tree = make_tree(
             &mut graph,
             if layout == ChartLayout::Columns { ChartLayout::Indented } else { layout },

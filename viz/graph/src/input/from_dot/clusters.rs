@@ -2,10 +2,11 @@
 
 use std::collections::{HashMap, HashSet};
 
+use raftlens_render::internal::{AuthoredCluster, TextLine};
+
 use super::label::{self, Substitutions};
 use super::{attributes, html, style};
-use crate::dot::parse::{Document, Subgraph, Value};
-use crate::graph::authored::{AuthoredCluster, TextLine};
+use crate::input::parse::{Document, Subgraph, Value};
 
 /// The clusters of a document.
 pub(crate) struct Clusters {

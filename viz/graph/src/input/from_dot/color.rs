@@ -1,6 +1,6 @@
 //! Parses DOT colours: `#rrggbb`, HSV, X11, SVG and ColorBrewer names, and colour lists.
 
-use crate::graph::authored::Rgba;
+use raftlens_render::internal::Rgba;
 
 /// The ColorBrewer schemes: one name and its colours per line.
 const BREWER: &str = include_str!("brewer.txt");

@@ -6,9 +6,10 @@
 
 use std::collections::HashSet;
 
+use raftlens_render::internal::{Align, Cell, GridCell, TextLine};
+
 use super::color::color;
 use super::label::{LineBuilder, Substitutions};
-use crate::graph::authored::{Align, Cell, GridCell, TextLine};
 
 /// Maximum table nesting depth; deeper tables are flattened to their text.
 const MAX_DEPTH: usize = 40;

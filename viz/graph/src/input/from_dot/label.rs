@@ -1,6 +1,6 @@
 //! Parses labels as Graphviz does: escapes, entities and per-line alignment.
 
-use crate::graph::authored::{Align, TextLine};
+use raftlens_render::internal::{Align, TextLine};
 
 /// The entities of HTML 4, which Graphviz knows: a name and its character a line.
 const ENTITIES: &str = include_str!("entities.txt");

@@ -8,6 +8,8 @@ pub(crate) mod encoding;
 pub(crate) mod html;
 pub(crate) mod label;
 pub(crate) mod record;
+#[cfg(test)]
+mod round_trip_tests;
 mod style;
 mod warnings;
 
@@ -15,17 +17,17 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use raftlens_layout::internal::{Direction, EdgeHints, RankKind, Side, Splines};
+use raftlens_render::internal::{
+    AuthoredEdge, AuthoredGraph, AuthoredNode, AuthoredRank, Cell, DotAttribute, EdgeKind,
+    FlowEdge, FlowNode, NodeId, NodeKind, Omitted, Shape,
+};
 
-use crate::dot::parse::{
-    self, Attributes, Document, DotError, DotErrorKind, Edge, LayeredAttributes, Value,
+use crate::FlowGraph;
+use crate::input::parse::{
+    Attributes, Document, DotError, DotErrorKind, Edge, LayeredAttributes, Value,
 };
-use crate::dot::preprocess::{self, MAX_LENGTH, Source};
-use crate::graph::authored::{
-    AuthoredEdge, AuthoredGraph, AuthoredNode, AuthoredRank, Cell, DotAttribute, Shape,
-};
-use crate::graph::flow_graph::{
-    EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Omitted,
-};
+use crate::input::preprocess::{MAX_LENGTH, Source};
+use crate::input::{parse, preprocess};
 use clusters::Clusters;
 use label::Substitutions;
 

@@ -4,8 +4,9 @@
 //! brackets within text, as in `Vec<u8>` or `a < b > c`, are a port only if an edge refers to that
 //! port; Graphviz always hides them.
 
+use raftlens_render::internal::{Cell, GridCell};
+
 use super::label::{LineBuilder, Substitutions};
-use crate::graph::authored::{Cell, GridCell};
 
 /// Maximum brace nesting depth; deeper braces are text.
 const MAX_DEPTH: usize = 60;

@@ -1,8 +1,9 @@
 //! Parses the DOT styles and colours of nodes, clusters and edges.
 
+use raftlens_render::internal::{ArrowHead, AuthoredStyle, HeadShape, Rgba, Shape};
+
 use super::INCH;
 use super::color::{color_in, is_unknown};
-use crate::graph::authored::{ArrowHead, AuthoredStyle, HeadShape, Rgba, Shape};
 
 /// Maximum width and height of a node, in points.
 const MAX_WIDTH: f64 = 2_000.0;

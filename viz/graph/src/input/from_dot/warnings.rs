@@ -3,10 +3,12 @@
 use std::collections::HashSet;
 use std::rc::Rc;
 
+use raftlens_render::internal::NodeId;
+
 use super::clusters::Clusters;
 use super::{html, is_true, port};
-use crate::dot::parse::{Document, Edge, Value};
-use crate::graph::flow_graph::{FlowGraph, NodeId};
+use crate::FlowGraph;
+use crate::input::parse::{Document, Edge, Value};
 
 /// The attributes that affect a drawing here. A name one edit away from one of them is a typo.
 const SUPPORTED_ATTRIBUTES: &str = "arrowhead arrowtail bgcolor class cluster color colorscheme compound constraint \
@@ -163,8 +165,8 @@ mod tests {
             let dot = format!("digraph {{ {statement} }}");
             let warnings = FlowGraph::from_dot(dot.as_bytes(), &Default::default())
                 .unwrap()
-                .annotations
-                .warnings;
+                .warnings()
+                .to_vec();
             assert_eq!(warnings.len(), usize::from(expected.is_some()), "{warnings:?}");
             assert!(expected.is_none_or(|start| warnings[0].starts_with(start)), "{warnings:?}");
         }

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use raftlens_render::internal::is_joined_path;
 use raftlens_source::Function;
 use raftlens_source::internal::aliases::{Alias, Target};
 use raftlens_source::internal::outline::Outlines;
 
 use super::{SourceGraph, flow};
-use crate::graph::spelling::is_joined_path;
 
 /// Maximum number of paths that one name is rewritten to; glob imports can form cycles.
 const MAX_REWRITES: usize = 256;

@@ -3,11 +3,12 @@
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
+use raftlens_render::internal::{EdgeKind, FlowEdge, FlowNode, NodeId};
 use raftlens_source::{Call, CallKind, Function, SourceError};
 
 use super::{FlowOptions, SourceGraph};
+use crate::FlowGraph;
 use crate::call_tree::names::similar_names;
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
 
 /// Builds the call graph of `source`, or of the callees of one function.
 ///

@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
+use raftlens_render::internal::units::pluralize;
+use raftlens_render::internal::{EdgeKind, FlowEdge, FlowNode, Tone};
 use raftlens_source::{Call, Function};
 use serde::Serialize;
 
 use super::SourceGraph;
 use super::cycles::{Dependencies, cycles};
 use super::flow::is_drawn;
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, Tone};
-use crate::graph::units::pluralize;
+use crate::FlowGraph;
 
 /// The granularity at which a source is divided into parts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,12 +6,12 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use foldhash::HashMap;
+use raftlens_render::internal::NodeKind;
 
 use super::contexts::{RunCall, RunDetail};
 use super::order::RankedCalls;
 use super::steps::{CallId, StepId, Steps};
 use crate::call_tree::{Block, BlockKind, Callee, Miner, Run};
-use crate::graph::flow_graph::NodeKind;
 
 /// Maximum number of callees that are mined. No page has a fifth as many.
 const MAX_CALLEES: usize = 200;

@@ -7,13 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_model::internal::operation_names::shape;
 use raftlens_model::read_stages::StageRole;
+use raftlens_render::internal::{DrawnCalls, NamedCall, Term, TermKind};
 
 use super::contexts::{Arrivals, ContextId, ContextTree, Operation};
 use super::growth::TreeChart;
 use super::names;
 use super::source_words::SourceWords;
-use crate::graph::annotations::{DrawnCalls, NamedCall};
-use crate::graph::span_source::{Placement, Term, TermKind};
+use crate::span_source::Placement;
 
 /// Ends a whole condition, so that it differs from any that version 0.1.3 stored.
 const WHOLE: &str = "and nothing else";

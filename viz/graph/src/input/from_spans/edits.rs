@@ -4,12 +4,11 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_render::internal::{EdgeKind, FlowEdge, Mark, NodeId, StatedEdge};
 use thiserror::Error;
 
+use crate::FlowGraph;
 use crate::call_tree::names::ExpandError;
-use crate::graph::annotations::Mark;
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, NodeId};
-use crate::graph::stated_edge::StatedEdge;
 
 /// The choices of an author, by the names of steps. Each field is the key of a recipe.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -181,7 +180,8 @@ impl Edits {
                 graph.node_mut(id).add_note(note.clone());
             }
             if self.highlight.iter().any(|name| is_named(id, name)) {
-                graph.annotations.marks.insert(graph.node(id).identity.clone(), Mark::Highlight);
+                let identity = graph.node(id).identity.clone();
+                graph.annotations.marks.insert(identity, Mark::Highlight);
             }
 
             let mut all = self.groups.iter();

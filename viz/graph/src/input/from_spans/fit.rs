@@ -2,6 +2,7 @@
 
 use raftlens_model::TraceSet;
 use raftlens_model::internal::assemble::Assembly;
+use raftlens_render::internal::{DEFAULT_MAX_NODES, fits_page, is_legible};
 
 use super::contexts::ContextTree;
 use super::edits::{Edits, StepError, unused_hide};
@@ -9,13 +10,11 @@ use super::growth::{Form, Growth, Limits, TreeChart};
 use super::source_words::SourceWords;
 use super::steps::CallId;
 use super::{Fold, names};
-use crate::call_tree::select::DEFAULT_MAX_NODES;
+use crate::FlowGraph;
 use crate::call_tree::select::largest;
 use crate::collapse::CollapseOptions;
-use crate::graph::flow_graph::FlowGraph;
-use crate::graph::span_source::SpanSource;
 use crate::input::from_spans::{FromTraceError, Options, Scope};
-use crate::output::legible::{fits_page, is_legible};
+use crate::span_source::SpanSource;
 
 /// A chart that cannot have all calls gives up 1/N of those that would fit, if it gets clearer frames.
 /// The title of a frame takes one row, and a frame has about three nodes.
@@ -232,7 +231,8 @@ impl ContextTree {
             );
         }
         if limits.max_nodes.is_none() && limits.expand.is_empty() {
-            chart.graph.annotations.warnings.extend(too_large(&chart.graph, &limits.edits));
+            let warning = too_large(&chart.graph, &limits.edits);
+            chart.graph.annotations.warnings.extend(warning);
         }
         if let Some(limit) = self.reached_limit() {
             chart.graph.annotations.lacks_steps = true;

@@ -7,6 +7,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 
 use raftlens_model::internal::client_names::first_table;
 use raftlens_model::internal::pod_names::workload;
+use raftlens_render::internal::{is_same_service, key, route_key};
 
 use super::contexts::Operation;
 use super::names::{
@@ -14,7 +15,6 @@ use super::names::{
     shortened,
 };
 use crate::call_tree::names::WILDCARDS;
-use crate::graph::spelling::{is_same_service, key, route_key};
 
 /// Some operations, by the keys of their names.
 #[derive(Debug, Default)]

@@ -5,19 +5,18 @@ use std::collections::{HashMap, HashSet};
 
 use raftlens_model::read_stages::StageRole;
 use raftlens_model::{Span, Value};
+use raftlens_render::internal::{FlowNode, NodeKind, is_same_route, is_same_statement, letters};
 
 use super::contexts::{ContextId, ContextTree, Operation};
 use crate::call_tree::names::similar_names;
 use crate::call_tree::names::{CALLS, WILDCARDS, is_path_named, matches};
-use crate::graph::flow_graph::{FlowNode, NodeKind};
-use crate::graph::span_source::Placement;
-use crate::graph::spelling::{is_same_route, is_same_statement, letters};
+use crate::span_source::Placement;
 
 #[cfg(feature = "source")]
 use raftlens_model::internal::pod_names::workload;
 
 #[cfg(feature = "source")]
-use crate::graph::spelling::has_same_words;
+use raftlens_render::internal::has_same_words;
 
 /// Maximum length of a node's title, in characters: half a page.
 const MAX_TITLE: usize = 60;

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::contexts::{ContextId, ContextTree};
 use super::names;
-use crate::graph::span_source::Placement;
+use crate::span_source::Placement;
 
 /// The least number of equal siblings. Fewer take little room, and their names say more than a pattern.
 const MIN_SIBLINGS: usize = 4;

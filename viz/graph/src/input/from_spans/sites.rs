@@ -6,9 +6,9 @@ use raftlens_model::Span;
 use raftlens_model::conventions::{FILE, FUNCTION, LINE};
 use raftlens_model::internal::profile;
 use raftlens_model::internal::view::integer;
+use raftlens_render::internal::units;
 
-use crate::graph::span_source::{Placement, SpanSite};
-use crate::graph::units;
+use crate::span_source::{Placement, SpanSite};
 
 /// Most sites that a warning names for one reason.
 const MAX_EXAMPLES: usize = 3;

@@ -3,11 +3,12 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 
+use raftlens_render::internal::{CallWords, DrawnWords, NodeKind, Queue, State};
+
 use super::contexts::{ContextId, ContextTree, QueueId};
 use super::edits::{Edits, StepError};
 use super::names;
-use crate::graph::flow_graph::NodeKind;
-use crate::graph::span_source::{CallWords, DrawnWords, Passage, Placement, Queue, Reader, State};
+use crate::span_source::{Passage, Placement, Reader};
 
 /// A caller and its callee, as operations, with the recorded queue and whether the call is a hand-off.
 type CallKey = (usize, usize, Option<QueueId>, bool);

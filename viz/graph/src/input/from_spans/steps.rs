@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use foldhash::HashMap;
+use raftlens_render::internal::NodeKind;
 
 use super::bodies::Body;
 use super::contexts::{
@@ -21,7 +22,6 @@ use super::order::usual_order;
 use super::samples::sampled_contexts;
 use super::siblings::GroupName;
 use super::source_words::SourceWords;
-use crate::graph::flow_graph::NodeKind;
 
 /// A call is concurrent with another if 1/N of its spans are. Less would be an exception.
 const CONCURRENT_DIVISOR: u64 = 4;

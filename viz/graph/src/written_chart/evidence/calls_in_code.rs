@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use raftlens_render::internal::NodeKind;
 use raftlens_source::{Call, CallKind, UnresolvedReason};
 
 use super::EvidenceRelation;
 use super::code::{Item, functions};
 use super::in_code::InCode;
-use crate::graph::flow_graph::NodeKind;
 use crate::written_chart::check::CheckOptions;
 use crate::written_chart::model::{Meaning, has_class};
 use crate::written_chart::names::last_segment;

@@ -3,10 +3,10 @@
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::path::PathBuf;
 
+use raftlens_render::internal::{has_same_words, letters};
 use raftlens_source::internal::outline::Outlines;
 use raftlens_source::{Call, NameKind, Unresolved};
 
-use crate::graph::spelling::{has_same_words, letters};
 use crate::input::from_source::SourceGraph;
 use crate::input::from_source::aliases::{find_data, find_functions};
 use crate::written_chart::names::last_segment;

@@ -3,8 +3,9 @@
 
 use std::collections::HashSet;
 
+use raftlens_render::internal::letters;
+
 use super::code::Code;
-use crate::graph::spelling::letters;
 use crate::input::from_source::call_flow::comments::SourceText;
 
 /// Maximum length of a name that is searched, in bytes. It bounds the prefixes that a search holds.

@@ -2,13 +2,12 @@
 
 use std::collections::HashSet;
 
+use raftlens_render::internal::{NodeKind, has_same_words};
 use raftlens_source::internal::generators::DERIVED_METHODS;
 
 use super::code::{Code, Item, functions, is_same_file};
 use super::code_text::CodeTextSearch;
 use super::unread::MissingName;
-use crate::graph::flow_graph::NodeKind;
-use crate::graph::spelling::has_same_words;
 use crate::written_chart::model::{ModelRole, WrittenChart, has_class};
 use crate::written_chart::names::{
     Claim, Match, Name, Names, best_match, last_segment, linked_file, prefer,

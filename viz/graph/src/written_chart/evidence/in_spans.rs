@@ -4,11 +4,10 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use raftlens_model::internal::pod_names::workload;
+use raftlens_render::internal::{Latency, key};
 
 use super::EvidenceRelation;
 use super::run::{Period, Run};
-use crate::graph::latency::Latency;
-use crate::graph::spelling::key;
 use crate::input::from_spans::{Operation, is_frame};
 use crate::written_chart::model::{ModelRole, WrittenChart};
 use crate::written_chart::names::{Match, Names, best_match, last_segment, prefer};

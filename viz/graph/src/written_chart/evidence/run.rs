@@ -5,13 +5,11 @@ use std::collections::{HashMap, HashSet};
 use raftlens_model::TraceSet;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::pod_names::workload;
+use raftlens_render::internal::{Latency, NodeKind, key};
 
-use crate::graph::flow_graph::NodeKind;
-use crate::graph::latency::Latency;
-use crate::graph::span_source::SpanSource;
-use crate::graph::spelling::key;
 use crate::input::from_spans::{ContextTree, NameIndex, Operation};
 use crate::input::from_spans::{FromTraceError, Options, Scope};
+use crate::span_source::SpanSource;
 
 /// The spans of a run, added up by calling context.
 #[derive(Debug, Default)]

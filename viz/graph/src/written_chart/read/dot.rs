@@ -2,16 +2,17 @@
 
 use std::path::PathBuf;
 
+use raftlens_render::internal::{Cell, FlowNode, Shape};
+
 use super::budget::{self, Budget};
 use super::{BlockError, Parsed};
-use crate::dot::parse::{
-    self, Document, DocumentLimits, DotError, DotErrorKind, Edge, LayeredAttributes,
-};
-use crate::dot::preprocess::{self, Source};
-use crate::graph::authored::{Cell, Shape};
-use crate::graph::flow_graph::FlowNode;
 use crate::input::chart::{ChartError, convert};
-use crate::input::from_dot::{self, DotOptions};
+use crate::input::from_dot::DotOptions;
+use crate::input::parse::{
+    Document, DocumentLimits, DotError, DotErrorKind, Edge, LayeredAttributes,
+};
+use crate::input::preprocess::Source;
+use crate::input::{from_dot, parse, preprocess};
 use crate::written_chart::figures::{DotLabel, Labels};
 use crate::written_chart::model::{Meaning, ModelRole, WrittenChart, WrittenEdge, WrittenNode};
 

@@ -1,11 +1,15 @@
 //! Converts a Mermaid flowchart to the model of a hand-written chart.
 
+use raftlens_render::internal::EdgeKind;
+
 use super::budget::Budget;
 use super::{BlockError, Parsed};
-use crate::graph::flow_graph::{EdgeKind, FlowGraph};
+use crate::FlowGraph;
 use crate::input::chart::{Chart, ChartEdge, ChartNode};
 use crate::input::from_dot::DotOptions;
-use crate::mermaid::{self, Flowchart, MermaidEdge, MermaidError, MermaidErrorKind, MermaidNode};
+use crate::mermaid::{
+    self, MermaidChart, MermaidEdge, MermaidError, MermaidErrorKind, MermaidNode,
+};
 use crate::written_chart::figures::Labels;
 use crate::written_chart::model::{Meaning, ModelRole, WrittenChart, WrittenEdge, WrittenNode};
 
@@ -40,7 +44,7 @@ pub(super) fn read(text: &str, budget: &mut Budget) -> Result<Parsed, BlockError
     })
 }
 
-fn node(flowchart: &Flowchart, node: &MermaidNode) -> (ChartNode, WrittenNode) {
+fn node(flowchart: &MermaidChart, node: &MermaidNode) -> (ChartNode, WrittenNode) {
     let frames = std::iter::successors(node.subgraph, |at| flowchart.subgraphs[*at].parent);
     let mut owner = Vec::from_iter(frames.map(|at| flowchart.subgraphs[at].title.clone()));
     owner.reverse();

@@ -180,7 +180,7 @@ fn cases(graph: &FlowGraph) -> Vec<Case<'_>> {
         std::iter::successors(of_node[node], |it| frames[*it].parent).any(|it| it == frame)
     };
 
-    let case = |(index, frame): (usize, &raftlens_graph::internal::Cluster)| {
+    let case = |(index, frame): (usize, &raftlens_render::internal::Cluster)| {
         let mut lines = frame.path.last().unwrap().lines().map(str::to_owned);
         let entries = graph
             .edges()

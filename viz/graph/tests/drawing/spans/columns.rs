@@ -1,8 +1,9 @@
 //! The layout of a chart in columns: what it guarantees for any program, and where it puts a deep one.
 
-use raftlens_graph::internal::{Edits, draw_with_geometry, sized};
+use raftlens_graph::internal::Edits;
 use raftlens_graph::{DrawOptions, FlowGraph};
 use raftlens_layout::internal::{Placed, Point, Rect};
+use raftlens_render::internal::{draw_with_geometry, sized};
 
 use super::facts::{chart, titles};
 use super::golden::traces;

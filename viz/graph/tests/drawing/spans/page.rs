@@ -1,10 +1,11 @@
 //! A chart of spans on a page: its size, frames, figures and names.
 
 use expect_test::expect;
-use raftlens_graph::internal::{ContextTree, Edits, Limits, Scope, draw_with_geometry};
+use raftlens_graph::internal::{ContextTree, Edits, Limits, Scope};
 use raftlens_graph::{DrawOptions, FlowGraph, Format, Heat, Options, draw};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{Attribute, Resource, TraceSet, Value};
+use raftlens_render::internal::draw_with_geometry;
 
 use super::facts::{chart, set, text, titles};
 use super::golden::traces;

@@ -3,10 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raftlens_graph::internal::{draw_with_geometry, sized};
 use raftlens_graph::{DrawOptions, EdgeKind, FlowEdge, FlowGraph, NodeId};
 use raftlens_layout::internal::{Size, layout_violations};
 use raftlens_model::{Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value};
+use raftlens_render::internal::{draw_with_geometry, sized};
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 

@@ -43,12 +43,12 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::path::PathBuf;
 
+use raftlens_render::internal::StatedEdge;
 use raftlens_source::internal::outline::{Outlines, Step, StepContext, StepKind};
 use raftlens_source::{CallKind, Features, SourceError};
 
+use crate::FlowGraph;
 use crate::call_tree::names::similar_names;
-use crate::graph::flow_graph::FlowGraph;
-use crate::graph::stated_edge::StatedEdge;
 use crate::input::from_source::{CorrectionCounts, ScipIndex, SourceGraph, aliases, read};
 use program::Program;
 use relevance::Noise;

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_render::internal::StatedEdge;
+
 use super::program::WRAPPERS;
 use super::relevance::Noise;
-use crate::graph::stated_edge::StatedEdge;
 use crate::input::from_source::call_flow::entry::parse;
 
 /// Default node limit. The largest hand-drawn charts of TiKV's read path have about 25 functions, and a

@@ -7,19 +7,18 @@
 
 use std::collections::{HashMap, HashSet};
 
+use raftlens_model::TraceSet;
+use raftlens_render::internal::{ChartLayout, EdgeKind, Mark, NodeId, NodeKind};
+
 use super::SourceModel;
 use super::labels::base_name;
 use super::of_spans::places::Place;
 use super::of_spans::places::{Places, stated_function};
-use crate::graph::annotations::ChartLayout;
-use crate::graph::annotations::Mark;
-use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeId, NodeKind};
-use crate::graph::span_source::{Placement, SpanSite};
+use crate::FlowGraph;
 use crate::input::from_spans::FromTraceError;
 use crate::input::from_spans::sites::unplaced;
 use crate::input::from_spans::{ContextTree, RecordedCall};
-
-use raftlens_model::TraceSet;
+use crate::span_source::{Placement, SpanSite};
 
 /// The function that a span stands for.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]

@@ -5,8 +5,7 @@
 use raftlens_model::conventions::{EVENT_CASE, EVENT_STRUCT, EVENT_VARIABLE, FIELDS, FLOW, LINE};
 use raftlens_model::internal::view::integer;
 use raftlens_model::{Span, SpanEvent, SpanKind, TraceSet, Value, find};
-
-use crate::graph::flow_graph::{EdgeKind, NodeKind};
+use raftlens_render::internal::{EdgeKind, NodeKind};
 
 /// `RaftKV/inner` as a path; empty parts name nothing.
 pub(super) fn split_owner(owner: &str) -> Vec<String> {

@@ -4,10 +4,10 @@ use std::ops::{Deref, Range};
 use std::sync::LazyLock;
 
 use raftlens_model::internal::view::polls::WAKE_UP_NS;
+use raftlens_render::internal::{Latency, NodeId};
 
 use super::union::{Union, union_ns};
-use crate::graph::flow_graph::{FlowGraph, NodeId};
-use crate::graph::latency::Latency;
+use crate::FlowGraph;
 
 /// What the spans of a context add up to.
 #[derive(Clone, Debug, Default)]

@@ -37,27 +37,27 @@ use foldhash::{HashMap, HashSet};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::open_spans::Unrecorded;
 use raftlens_model::internal::view::recorded::Dropped;
+use raftlens_render::internal::{Omitted, units};
 
 use super::names::{self, ExactNames};
-use crate::graph::flow_graph::Omitted;
-use crate::graph::span_source::SpanSource;
-use crate::graph::units;
 use crate::input::from_spans::Scope;
+use crate::span_source::SpanSource;
+use operations::Operations;
+use overlaps::Overlaps;
+use runs::Runs;
+use subject::Roots;
+use walk::Chunk;
+
 pub(crate) use data::{DataEdge, QueueId};
 pub(crate) use figures::{Arrivals, Figures, Merged};
 pub use fold::Fold;
 pub use marks::is_tail_sampled;
 pub(crate) use operations::Operation;
-use operations::Operations;
-use overlaps::Overlaps;
 #[cfg(feature = "source")]
 pub(crate) use recorded::RecordedCall;
 pub use running::RunningTree;
-use runs::Runs;
 pub(crate) use runs::{RunCall, RunDetail};
-use subject::Roots;
 pub(crate) use subject::Subject;
-use walk::Chunk;
 
 /// The index of a context. A context comes after its caller.
 pub type ContextId = usize;

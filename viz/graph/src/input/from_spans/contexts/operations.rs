@@ -14,10 +14,9 @@ use raftlens_model::internal::profile;
 use raftlens_model::internal::request_names::ROUTE;
 use raftlens_model::internal::view::{SpanView as _, integer};
 use raftlens_model::{ArcStr, Span, SpanEvent, SpanKind, TraceSet};
+use raftlens_render::internal::{EdgeKind, FlowNode};
 
 use super::routes::{Routes, service_of};
-use crate::graph::flow_graph::{EdgeKind, FlowNode};
-use crate::graph::span_source::{Placement, SpanSite};
 use crate::input::from_spans::Scope;
 use crate::input::from_spans::contexts::attributes::edge_kind;
 use crate::input::from_spans::contexts::attributes::{
@@ -26,6 +25,7 @@ use crate::input::from_spans::contexts::attributes::{
 use crate::input::from_spans::contexts::discriminators::Discriminators;
 use crate::input::from_spans::names;
 use crate::input::from_spans::sites::site_of;
+use crate::span_source::{Placement, SpanSite};
 
 /// What the spans, events or waits of one operation have in common.
 #[derive(Clone, Debug, Default)]

@@ -1,9 +1,10 @@
 //! Gives the operations of a tree the names and the types that they have in the source.
 
+use raftlens_render::internal::{NodeKind, StepWords};
+
 use super::{ContextTree, Operation};
-use crate::graph::flow_graph::NodeKind;
-use crate::graph::span_source::{Placement, SpanSource, StepWords};
 use crate::input::from_spans::sites::unplaced;
+use crate::span_source::{Placement, SpanSource};
 
 impl ContextTree {
     /// Lets it take its words from a source. That must be set before any span is added.

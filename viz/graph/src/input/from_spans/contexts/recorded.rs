@@ -4,8 +4,8 @@ use raftlens_model::TraceSet;
 use raftlens_model::internal::assemble::Assembly;
 
 use super::{ContextId, ContextTree, Figures};
-use crate::graph::span_source::SpanSite;
 use crate::input::from_spans::{FromTraceError, Options, Scope};
+use crate::span_source::SpanSite;
 
 /// The spans of one context.
 pub(crate) struct RecordedCall<'a> {

@@ -7,7 +7,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use crate::graph::span_source::{Term, TermKind};
+use raftlens_render::internal::{Term, TermKind};
+
 use crate::input::from_spans::source_words::SourceWords;
 use crate::input::from_spans::steps::{CallId, Steps};
 

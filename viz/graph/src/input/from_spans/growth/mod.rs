@@ -20,6 +20,8 @@ mod outline;
 use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
 
+use raftlens_render::internal::DEFAULT_MAX_NODES;
+
 use super::contexts::{ContextId, ContextTree, Subject};
 use super::edits::{Edits, StepError};
 use super::siblings::{GroupName, Siblings};
@@ -28,8 +30,10 @@ use super::steps::StepCall;
 use super::steps::{CallId, Steps};
 use super::{names, samples};
 use crate::call_tree::names::ExpandError;
-use crate::call_tree::select::{self, DEFAULT_MAX_NODES, Frontier, Ranked};
-use crate::graph::span_source::Placement;
+use crate::call_tree::select;
+use crate::call_tree::select::{Frontier, Ranked};
+use crate::span_source::Placement;
+
 pub(super) use chart::Form;
 pub use chart::TreeChart;
 

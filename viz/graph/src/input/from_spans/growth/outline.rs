@@ -3,9 +3,10 @@
 use std::collections::HashSet;
 use std::fmt::Write as _;
 
+use raftlens_render::internal::units;
+
 use super::{Growth, Limits, TreeChart};
 use crate::call_tree::outline::{self, Row};
-use crate::graph::units;
 use crate::input::from_spans::contexts::ContextTree;
 use crate::input::from_spans::edits::{Edits, StepError};
 use crate::input::from_spans::names;

@@ -3,9 +3,9 @@
 use std::collections::{HashMap, HashSet};
 
 use super::places::{Place, crate_of, is_in_loop, parts};
-use crate::graph::span_source::{Placement, SpanSite};
 use crate::input::from_source::call_flow::SourceModel;
 use crate::input::from_source::call_flow::comments::SourceText;
+use crate::span_source::{Placement, SpanSite};
 
 /// An `#[instrument]`, or a macro with a name in it.
 struct Callsite {

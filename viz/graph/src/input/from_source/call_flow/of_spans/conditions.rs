@@ -6,13 +6,13 @@
 
 use std::collections::HashSet;
 
+use raftlens_render::internal::{Term, TermKind};
 use raftlens_source::internal::outline::{
     Block, BlockKind, EarlyExit, ExitKind, MacroCall, Outline, StepKind,
 };
 
 use super::places::Place;
 use super::{ChartOfSpans, Program};
-use crate::graph::span_source::{Term, TermKind};
 use crate::input::from_source::call_flow::branches::blocks_around;
 use crate::input::from_source::call_flow::comments::tokens;
 use crate::input::from_source::call_flow::wording::{Wording, abridged};

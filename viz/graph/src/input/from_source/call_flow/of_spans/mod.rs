@@ -24,14 +24,13 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
 
+use raftlens_render::internal::{CallWords, State, StepWords};
 use raftlens_source::internal::outline::StepKind;
 
 use super::comments::{SourceText, first_sentence, repeats_name};
 use super::program::Program;
 use super::{CallFlowOptions, Notes, SourceModel};
-use crate::graph::span_source::{
-    CallWords, Passage, Placement, Reader, SpanSite, SpanSource, State, StepWords, Words,
-};
+use crate::span_source::{Passage, Placement, Reader, SpanSite, SpanSource, Words};
 use places::{Place, Places};
 
 /// Most characters of a short note: four lines. A longer first sentence is rarely a summary.

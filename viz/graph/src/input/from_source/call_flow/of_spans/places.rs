@@ -10,10 +10,10 @@ use std::path::Path;
 use raftlens_source::internal::outline::BlockKind;
 
 use super::callsites::{Callsites, given_name, instrument_arguments, literal};
-use crate::graph::span_source::{Placement, SpanSite};
 use crate::input::from_source::aliases::ends_with;
 use crate::input::from_source::call_flow::SourceModel;
 use crate::input::from_source::call_flow::comments::SourceText;
+use crate::span_source::{Placement, SpanSite};
 
 /// The code that makes a span.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

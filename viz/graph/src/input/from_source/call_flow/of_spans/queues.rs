@@ -6,13 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
+use raftlens_render::internal::{Queue, QueueEnd, State};
 use raftlens_source::internal::naming;
 use raftlens_source::internal::outline::{BlockKind, NameId, Outline, StepKind};
 
 use super::ChartOfSpans;
 use super::places::Place;
 use super::routes::Distances;
-use crate::graph::span_source::{Queue, QueueEnd, State};
 use crate::input::from_source::call_flow::comments::tokens;
 use crate::input::from_source::call_flow::fields::find_fields;
 use crate::input::from_source::call_flow::hand_offs::channel_call;

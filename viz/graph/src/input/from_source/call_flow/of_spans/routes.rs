@@ -4,12 +4,12 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use raftlens_render::internal::CallWords;
 use raftlens_source::internal::outline::{BlockKind, MacroCall, StepKind};
 
 use super::ChartOfSpans;
 use super::conditions::{self, Condition, Test};
 use super::places::Place;
-use crate::graph::span_source::CallWords;
 
 /// Most functions between two spans that are followed. A condition further down is hard to relate to either.
 const MAX_BETWEEN: usize = 6;

@@ -1,12 +1,13 @@
 //! Describes the fields and records that an author shows, and finds the steps that use them.
 
+use raftlens_render::internal::{State, StepWords};
 use raftlens_source::NameKind;
 use raftlens_source::internal::outline::{NameId, StepKind};
 
 use super::{ChartOfSpans, SourceOfSpans};
-use crate::graph::span_source::{Placement, State, StepWords};
 use crate::input::from_source::aliases::ends_with;
 use crate::input::from_source::call_flow::fields::{Transfer, find_fields};
+use crate::span_source::Placement;
 
 /// Most calls of functions without a span between a step and its use of a state.
 pub(super) const MAX_CALLS: usize = 2;

@@ -12,13 +12,13 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
+use raftlens_render::internal::{StatedEdge, max_map_width};
 use raftlens_source::{Features, TargetOs};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
-use super::{CallFlowOptions, HiddenEdge, Notes, OptionEmphasis, StatedEdge, Style};
+use super::{CallFlowOptions, HiddenEdge, Notes, OptionEmphasis, Style};
 use crate::call_tree::names::similar_names;
-use crate::graph::style::max_map_width;
 
 pub use super::snapshot::{Change, Rename, Snapshot, SnapshotChangeKind};
 pub use markdown::{Block, Image, blocks};

@@ -1,7 +1,8 @@
 //! Adds the edges of a chart, and labels them.
 
+use raftlens_render::internal::{EdgeKind, FlowEdge, NodeId};
+
 use super::Renderer;
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, NodeId};
 use crate::input::from_source::call_flow::program::{ProgramEdge, ProgramNode, ProgramRelation};
 use crate::input::from_source::call_flow::unfold::Call;
 

@@ -7,17 +7,18 @@ mod nodes;
 use std::collections::{HashMap, HashSet};
 use std::rc::Rc;
 
+use raftlens_render::internal::{
+    COLUMN_MARGIN, ChartLayout, Mark, NodeId, TREE_TEXT_SIZE, wrap_between_names,
+};
+
 use super::Style;
 use super::comments::{Comment, SourceText};
 use super::program::{Program, ProgramNode};
 use super::select::Selection;
 use super::unfold::{Call, SiteTree, UnfoldFrame};
 use super::{CallFlowOptions, Collapsed, labels, omitted};
+use crate::FlowGraph;
 use crate::call_tree::frames::{CallTree, Element, Frame, FrameKind, TreeNode};
-use crate::graph::annotations::{COLUMN_MARGIN, ChartLayout, Mark};
-use crate::graph::flow_graph::{FlowGraph, NodeId};
-use crate::graph::style::TREE_TEXT_SIZE;
-use crate::graph::text::wrap_between_names;
 
 /// Most lines of an entry of the legend.
 const LABEL_LINES: usize = 8;

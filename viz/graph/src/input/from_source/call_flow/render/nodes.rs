@@ -2,13 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use raftlens_render::internal::{FlowNode, Line, NodeKind, TREE_TEXT_SIZE, wrap_between_names};
 use raftlens_source::internal::outline::{BlockKind, NameId, Step, StepKind};
 
 use super::Renderer;
-use crate::graph::flow_graph::{FlowNode, NodeKind};
-use crate::graph::style::TREE_TEXT_SIZE;
-use crate::graph::text::Line;
-use crate::graph::text::wrap_between_names;
 use crate::input::from_source::call_flow::Notes;
 use crate::input::from_source::call_flow::comments::{Comment, first_sentence, repeats_name};
 use crate::input::from_source::call_flow::hand_offs::Site;

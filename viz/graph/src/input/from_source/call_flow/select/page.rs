@@ -1,11 +1,12 @@
 //! Decides how many of the ranked calls a chart has: those that fit its node limit and, in a first draft, a page.
 
+use raftlens_render::internal::fits_page;
+
 use super::super::names::Pattern;
 use super::super::program::{Program, ProgramNode};
 use super::super::{CallFlowOptions, render, unfold};
 use super::{Selection, draft, paths};
 use crate::call_tree::select::{self, Ranked};
-use crate::output::legible::fits_page;
 
 /// Returns `base` with the most important calls below it that fit.
 pub(super) fn filled(

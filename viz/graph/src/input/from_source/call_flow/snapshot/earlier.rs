@@ -6,15 +6,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftlens_render::internal::{Mark, chart_size};
+
 use super::super::labels::base_name;
 use super::super::names::last_segment;
 use super::super::options::OptionEmphasis;
 use super::{CallFlowOptions, ELEMENT, Snapshot, unescaped};
+use crate::FlowGraph;
 use crate::call_tree::names::is_path_named;
-use crate::graph::annotations::Mark;
-use crate::graph::flow_graph::FlowGraph;
 use crate::input::from_source::call_flow::entry::parse;
-use crate::output::legible::chart_size;
 
 /// A text that was cut has kept at least this many bytes: the narrowest line of any version.
 const MIN_CUT_LENGTH: usize = 20;

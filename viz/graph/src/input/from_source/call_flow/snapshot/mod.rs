@@ -11,6 +11,7 @@ mod version_1;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftlens_render::internal::{ChartLayout, DrawnCalls, Mark, NodeKind};
 use raftlens_source::internal::outline::{BlockKind, StepKind};
 use serde::{Deserialize, Serialize};
 
@@ -18,12 +19,11 @@ use super::hand_offs::Site;
 use super::program::{Program, ProgramNode, ProgramRelation};
 use super::relevance::{Noise, Relevance};
 use super::{CallFlow, CallFlowError, CallFlowOptions, SourceModel, call_sites, render};
-use crate::graph::annotations::ChartLayout;
-use crate::graph::annotations::{DrawnCalls, Mark};
-use crate::graph::flow_graph::{FlowGraph, NodeKind};
+use crate::FlowGraph;
+use sites::DrawnCall;
+
 pub use changes::{Change, SnapshotChangeKind};
 pub use renames::Rename;
-use sites::DrawnCall;
 
 /// The start of the element that the SVG writer puts a snapshot in.
 const ELEMENT: &str = "<metadata class=\"raftlens-snapshot\">";

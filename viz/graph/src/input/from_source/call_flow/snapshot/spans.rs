@@ -5,9 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftlens_render::internal::{DrawnCalls, NamedCall};
+
 use super::{Change, Snapshot, SnapshotChangeKind, VERSION, hash};
-use crate::graph::annotations::{DrawnCalls, NamedCall};
-use crate::graph::flow_graph::FlowGraph;
+use crate::FlowGraph;
 
 impl Snapshot {
     /// Returns the snapshot of a chart of spans, which was drawn from the text `recipe`, and stores it there.

@@ -182,7 +182,7 @@ fn a_cfg_label_stands_once_and_above_its_own_node() {
         ["a -> b #1: cfg(any(unix, hermit))", "b #1 -> c", "a -> b #2: cfg(windows)"]
     );
 
-    let scene = crate::output::measure::measure(&graph);
+    let scene = raftlens_render::internal::measure(&graph);
     let placed = INDENTED.place(&scene.sized).unwrap();
     assert!(placed.arrows[0].label.unwrap().right() <= placed.boxes[2].x);
 }

@@ -227,7 +227,7 @@ fn many_implementations_are_one_node_until_expanded() {
 #[test]
 fn the_legend_names_undrawn_functions_that_run_a_shown_step() {
     let source = "fn commit() { flush(); grow() } fn grow() { flush() }";
-    let legend = |keys| drawn(source, keys).unwrap().annotations.legend;
+    let legend = |keys| drawn(source, keys).unwrap().annotations.legend.clone();
     assert_eq!(legend("show = 'flush'"), ["not drawn: flush also runs in grow"]);
     assert!(legend("show = 'flush'\nhide = 'grow'").is_empty());
 }

@@ -1,9 +1,9 @@
 //! Maps: one node per function, the state and the values between them, and an author's emphasis.
 
 use expect_test::expect;
+use raftlens_render::internal::Mark;
 
 use super::*;
-use crate::graph::annotations::Mark;
 use crate::input::from_source::call_flow::recipe::{Recipe, Snapshot};
 
 const LIFT: &str = "
@@ -53,7 +53,7 @@ fn lift(keys: &str) -> Result<FlowGraph, CallFlowError> {
 /// Returns each dashed edge as `tail -> head.field: label`.
 fn data_edges(graph: &FlowGraph) -> Vec<String> {
     let dashed = graph.edges().filter(|(.., edge)| edge.kind == EdgeKind::Data);
-    let describe = |(_, from, to, edge): (_, _, _, &crate::graph::flow_graph::FlowEdge)| {
+    let describe = |(_, from, to, edge): (_, _, _, &raftlens_render::internal::FlowEdge)| {
         let field = edge.to_port.as_ref().map(|row| format!(".{}", row.split(':').next().unwrap()));
         let [from, to] = [from, to].map(|id| &graph.node(id).identity);
         format!("{from} -> {to}{}: {}", field.unwrap_or_default(), edge.words.join(" "))
@@ -384,8 +384,10 @@ fn the_edges_of_a_fan_out_stay_apart_and_meet_their_nodes_at_a_right_angle_or_ge
         &format!("pub fn run() {{ {calls} }} {callees}"),
         &format!("root = 'run'\nshow = {names:?}\nnumber = 'run'"),
     );
-    let placed =
-        crate::output::draw::draw_with_geometry(&graph, &Default::default()).unwrap().1.placed;
+    let placed = raftlens_render::internal::draw_with_geometry(&graph, &Default::default())
+        .unwrap()
+        .1
+        .placed;
 
     let mut tracks = Vec::new();
     for edge in &placed.arrows {

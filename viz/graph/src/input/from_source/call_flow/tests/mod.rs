@@ -14,12 +14,11 @@ mod span_runs;
 mod wording;
 
 use raftlens_layout::internal::{Indented, Layout as _, layout_violations};
+use raftlens_render::internal::{
+    ChartLayout, DrawOptions, EdgeKind, FlowNode, Format, NodeKind, draw, sized,
+};
 
 use super::*;
-use crate::graph::annotations::ChartLayout;
-use crate::graph::flow_graph::{EdgeKind, FlowNode, NodeKind};
-use crate::output::draw::sized;
-use crate::{DrawOptions, Format, draw};
 
 const INDENTED: Indented = Indented { width: 730.0, is_inverted: false };
 
@@ -136,7 +135,7 @@ fn frames(graph: &FlowGraph, identity: &str) -> Vec<String> {
 }
 
 /// Returns the frames between a node and its parent, outermost first, each with its title.
-fn own_frames(graph: &FlowGraph, id: crate::NodeId) -> Vec<(usize, String)> {
+fn own_frames(graph: &FlowGraph, id: raftlens_render::internal::NodeId) -> Vec<(usize, String)> {
     let (clusters, of_node) = graph.clusters();
     let outer = graph.tree_parents()[id.index()].and_then(|(parent, _)| of_node[parent.index()]);
     let around = std::iter::successors(of_node[id.index()], |at| clusters[*at].parent);
@@ -366,7 +365,7 @@ fn titles(graph: &FlowGraph) -> Vec<&str> {
 
 /// Returns the edges as `tail -> head`, with any label after a colon.
 fn edges(graph: &FlowGraph) -> Vec<String> {
-    let describe = |(_, from, to, edge): (_, _, _, &crate::graph::flow_graph::FlowEdge)| {
+    let describe = |(_, from, to, edge): (_, _, _, &raftlens_render::internal::FlowEdge)| {
         let label = if edge.words.is_empty() {
             String::new()
         } else {

@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 use std::collections::HashMap;
 
+use raftlens_render::internal::StatedEdge;
+
 use super::{Call, SideEdge, UnfoldCluster, UnfoldFrame, Unfolder};
 use crate::call_tree::frames::no_frame_around;
+use crate::input::from_source::call_flow::CallFlowError;
 use crate::input::from_source::call_flow::program::{ProgramEdge, ProgramNode, ProgramRelation};
 use crate::input::from_source::call_flow::site_names::SiteName;
-use crate::input::from_source::call_flow::{CallFlowError, StatedEdge};
 
 /// The calls of one branch or loop, or a single call outside of any.
 struct AuthoredItem<'m, 'a> {

@@ -12,12 +12,12 @@ use foldhash::HashMap;
 use raftlens_model::conventions::LINK_KIND;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{Span, TraceSet, Value, find};
+use raftlens_render::internal::{EdgeId, EdgeKind, FlowEdge, FlowNode, Mark, NodeId, NodeKind};
 
 use super::discriminators::Discriminators;
 use super::{ContextId, ContextTree, DataEdge, Operation, SpanContexts};
+use crate::FlowGraph;
 use crate::call_tree::names::similar_names;
-use crate::graph::annotations::Mark;
-use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 use crate::input::from_spans::{Edits, FromTraceError, Options, Scope};
 
 impl FlowGraph {

@@ -4,9 +4,9 @@ use raftlens_model::conventions::{FUNCTION, OWNER, SERVICE_NAME};
 use raftlens_model::{
     Attribute, Link, Resource, Span, SpanEvent, SpanId, SpanKind, Status, TraceId, TraceSet, Value,
 };
+use raftlens_render::internal::{EdgeKind, NodeKind, Omitted};
 
 use super::*;
-use crate::graph::flow_graph::{EdgeKind, NodeKind, Omitted};
 
 fn attribute(key: &str, value: &str) -> Attribute {
     Attribute { key: key.into(), value: Value::Str(value.into()) }

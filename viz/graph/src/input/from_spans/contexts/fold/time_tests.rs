@@ -1,9 +1,10 @@
 //! Tests of the self times, waits and transit times of operations.
 
 use raftlens_model::{Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value};
+use raftlens_render::internal::{DrawOptions, Heat, HeatMap, draw};
 
-use crate::graph::heat::HeatMap;
-use crate::{DrawOptions, FlowGraph, Heat, Options, draw};
+use crate::FlowGraph;
+use crate::Options;
 
 const MS: u64 = 1_000_000;
 

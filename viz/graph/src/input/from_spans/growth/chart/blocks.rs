@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
+use raftlens_render::internal::{NodeId, units};
+
 use super::ChartBuilder;
 use crate::call_tree::{Block, BlockKind};
-use crate::graph::flow_graph::NodeId;
-use crate::graph::units;
 use crate::input::from_spans::bodies::Body;
 use crate::input::from_spans::contexts::RunDetail;
 use crate::input::from_spans::steps::CallId;

@@ -4,14 +4,13 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashSet};
 
 use raftlens_model::internal::text::truncated;
+use raftlens_render::internal::{ReportSummary, units};
 
 use super::{ChartBuilder, total_time};
-use crate::graph::emphasis::ReportSummary;
-use crate::graph::span_source::Placement;
-use crate::graph::units;
 use crate::input::from_spans::contexts::{ContextSample, Subject};
 use crate::input::from_spans::names;
 use crate::input::from_spans::steps::{CallId, StepCall};
+use crate::span_source::Placement;
 
 /// Maximum length of the names in a title, in characters. With its count, it then fits one line of a page.
 const MAX_NAMES: usize = 60;

@@ -1,13 +1,12 @@
 //! Groups the callees of a node into cases: under a condition, in a loop or a branch, concurrent, or after the response.
 
+use raftlens_render::internal::{FramedLabel, NodeId, units};
+
 use super::ChartBuilder;
 use super::blocks::{FramedCallee, Item, ItemKind, MinedFrame, take_common_condition};
 use super::condition_text::{condition_lines, condition_phrase};
 use super::is_named;
 use crate::call_tree::frames::{Element, Frame, FrameKind};
-use crate::graph::cluster::FramedLabel;
-use crate::graph::flow_graph::NodeId;
-use crate::graph::units;
 use crate::input::from_spans::bodies::Body;
 use crate::input::from_spans::steps::StepCall;
 use crate::input::from_spans::steps::{CallId, StepId};

@@ -2,8 +2,9 @@
 
 use std::collections::HashMap;
 
+use raftlens_render::internal::MIN_PRINTED_SHARE;
+
 use super::ChartBuilder;
-use crate::graph::labels::MIN_PRINTED_SHARE;
 use crate::input::from_spans::steps::StepId;
 
 /// A pass-through leaves at most 1/N of its time to anything but its one callee.

@@ -1,7 +1,6 @@
 //! Joins the parts of a condition into at most two lines.
 
-use crate::graph::style::MEASUREMENT_SIZE;
-use crate::graph::text::{Line, wrap_at_spaces};
+use raftlens_render::internal::{Line, MEASUREMENT_SIZE, wrap_at_spaces};
 
 /// The widths that a label tries, and that of a frame's title, in points. The widest label leaves half of a
 /// page to its node.

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_render::internal::{EdgeKind, FlowEdge, MIN_PRINTED_SHARE, NodeKind, units};
+
 use super::ChartBuilder;
 use super::figures::presence;
 use super::words::ConditionalCall;
 use crate::compare::ChangeKind;
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, NodeKind};
-use crate::graph::labels::MIN_PRINTED_SHARE;
-use crate::graph::units;
 use crate::input::from_spans::contexts::{Arrivals, ContextId};
 use crate::input::from_spans::steps::{CallId, StepCall, StepId};
 

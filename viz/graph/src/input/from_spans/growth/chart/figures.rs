@@ -3,10 +3,10 @@
 //! One run has totals: the time in which any span of the node is open. That cannot exceed the run, and
 //! needs no pairing of overlapping slices. For repeated requests, the median of a call says more.
 
+use raftlens_render::internal::{NodeKind, units};
+
 use super::{ChartBuilder, bounded_time, total_time};
 use crate::compare::{ChangeKind, FAMILY_WISE_ERROR_RATE, MIN_RELATIVE_CHANGE, classify};
-use crate::graph::flow_graph::NodeKind;
-use crate::graph::units;
 use crate::input::from_spans::contexts::Figures;
 use crate::input::from_spans::steps::{Step, StepId};
 

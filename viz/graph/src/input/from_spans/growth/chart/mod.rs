@@ -17,12 +17,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::rc::Rc;
 
+use raftlens_render::internal::{
+    ChartLayout, EdgeId, Latency, MIN_PRINTED_SHARE, NodeId, NodeKind, units,
+};
+
 use super::Growth;
-use crate::graph::annotations::ChartLayout;
-use crate::graph::flow_graph::{EdgeId, FlowGraph, NodeId, NodeKind};
-use crate::graph::labels::MIN_PRINTED_SHARE;
-use crate::graph::latency::Latency;
-use crate::graph::units;
+use crate::FlowGraph;
 use crate::input::from_spans::bodies::Body;
 use crate::input::from_spans::contexts::{ContextId, ContextTree, Figures};
 use crate::input::from_spans::names;

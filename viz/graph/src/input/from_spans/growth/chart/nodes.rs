@@ -3,15 +3,13 @@
 use std::cmp::Reverse;
 
 use raftlens_model::internal::client_names::http_method;
+use raftlens_render::internal::{
+    CollapsedGroup, ContextNode, EdgeKind, FlowEdge, FlowNode, GroupMember, Latency, Mark, NodeId,
+    describe, units,
+};
 
 use super::chains::Chain;
 use super::{ChartBuilder, bounded_time, is_named, total_time};
-use crate::graph::annotations::Mark;
-use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
-use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowNode, NodeId};
-use crate::graph::latency::Latency;
-use crate::graph::timings::ContextNode;
-use crate::graph::{describe, units};
 use crate::input::from_spans::contexts::Figures;
 use crate::input::from_spans::names;
 use crate::input::from_spans::steps::{CallId, StepId};
@@ -80,7 +78,8 @@ impl<'a> ChartBuilder<'a> {
         }
         self.graph.add_failures(id, step.figures.failures);
         if operation.is_wait {
-            self.graph.annotations.marks.insert(self.graph.node(id).identity.clone(), Mark::Wait);
+            let identity = self.graph.node(id).identity.clone();
+            self.graph.annotations.marks.insert(identity, Mark::Wait);
         }
 
         // A shade ranks the steps of a run by their totals.
@@ -315,13 +314,14 @@ impl<'a> ChartBuilder<'a> {
             total_ns: u64::try_from(call.time_ns).unwrap_or(u64::MAX),
             is_sampled: call.is_sampled,
         });
-        self.graph.add_collapsed_group(CollapsedGroup {
+        let group = CollapsedGroup {
             at: id,
             name,
             members: members.collect(),
             calls: all.calls,
             failures: all.failures,
             total_ns: u64::try_from(all.open_ns).unwrap_or(u64::MAX),
-        });
+        };
+        self.graph.add_collapsed_group(group);
     }
 }

@@ -2,11 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use raftlens_render::internal::{ContextNode, NodeId, Queue, QueueEnd, units};
+
 use super::ChartBuilder;
-use crate::graph::flow_graph::NodeId;
-use crate::graph::span_source::{Queue, QueueEnd};
-use crate::graph::timings::ContextNode;
-use crate::graph::units;
 use crate::input::from_spans::contexts::{Arrivals, DataEdge};
 use crate::input::from_spans::steps::{CallId, StepId};
 

@@ -1,10 +1,11 @@
 //! Builds the tree of the drawn calls with its blocks and owners, and removes from the nodes what its frames say.
 
+use raftlens_render::internal::NodeId;
+
 use super::ChartBuilder;
 use super::blocks::{FIRST_BRANCH, REPEATS};
 use crate::call_tree::frames::no_frame_around;
 use crate::call_tree::frames::{CallTree, Element, TreeNode};
-use crate::graph::flow_graph::NodeId;
 
 /// Maximum length of a name with its module, in characters: one line of a column.
 const MAX_QUALIFIED: usize = 21;

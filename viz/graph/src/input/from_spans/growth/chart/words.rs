@@ -1,13 +1,15 @@
 //! Adds what a source says to a chart of spans: notes, conditions, fields and records.
 
+use raftlens_render::internal::{
+    CallWords, EdgeId, EdgeKind, FlowEdge, FlowNode, MEASUREMENT_SIZE, NodeId, NodeKind, State,
+    wrap_at_spaces,
+};
+
 use super::condition_text::condition_lines;
 use super::queues::end_label;
 use super::{ChartBuilder, is_named};
-use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowNode, NodeId, NodeKind};
-use crate::graph::span_source::{CallWords, Placement, State};
-use crate::graph::style::MEASUREMENT_SIZE;
-use crate::graph::text::wrap_at_spaces;
 use crate::input::from_spans::steps::{CallId, StepId};
+use crate::span_source::Placement;
 
 /// Width of the label of an edge, in points.
 const LABEL_WIDTH: f64 = 170.0;

@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raftlens_render::internal::{CLUSTER_SIZE, wrap_between_names};
 use raftlens_source::internal::naming;
 use raftlens_source::internal::outline::NameId;
 
 use super::{Nodes, TEXT_WIDTH};
-use crate::graph::style::CLUSTER_SIZE;
-use crate::graph::text::wrap_between_names;
 use crate::input::from_source::call_flow::program::{External, ProgramNode};
 use crate::input::from_source::call_flow::render::Renderer;
 use crate::input::from_source::call_flow::unfold::UnfoldCluster;

@@ -2,12 +2,10 @@
 
 use std::collections::{HashMap, HashSet};
 
+use raftlens_render::internal::{EdgeKind, FlowEdge, TREE_TEXT_SIZE, wrap_at_spaces};
 use raftlens_source::internal::outline::NameId;
 
 use super::{Nodes, TEXT_WIDTH};
-use crate::graph::flow_graph::{EdgeKind, FlowEdge};
-use crate::graph::style::TREE_TEXT_SIZE;
-use crate::graph::text::wrap_at_spaces;
 use crate::input::from_source::call_flow::fields::Transfer;
 use crate::input::from_source::call_flow::program::{ProgramEdge, ProgramNode, ProgramRelation};
 use crate::input::from_source::call_flow::render::Renderer;

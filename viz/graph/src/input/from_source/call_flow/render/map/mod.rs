@@ -9,11 +9,9 @@ mod links;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use raftlens_layout::internal::EdgeHints;
+use raftlens_render::internal::{FlowNode, NodeKind, TREE_TEXT_SIZE, wrap_between_names};
 
 use super::Renderer;
-use crate::graph::flow_graph::{FlowNode, NodeKind};
-use crate::graph::style::TREE_TEXT_SIZE;
-use crate::graph::text::wrap_between_names;
 use crate::input::from_source::call_flow::labels;
 use crate::input::from_source::call_flow::program::{ProgramNode, ProgramRelation};
 use links::Link;

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use raftlens_render::internal::NodeId;
+
 use super::programs::Inputs;
-use crate::graph::flow_graph::{FlowGraph, NodeId};
+use crate::FlowGraph;
 
 /// The numbers of calls of the execution that the paths so far have matched.
 type Positions = BTreeSet<usize>;
@@ -64,7 +66,7 @@ impl Reader<'_> {
     fn body(&self, mut node: NodeId, start: Positions) -> Positions {
         let own = self.chart.node(node);
         if own.note.as_ref().is_some_and(|note| note.contains("see ")) {
-            let is_body = |(id, other): &(NodeId, &crate::graph::flow_graph::FlowNode)| {
+            let is_body = |(id, other): &(NodeId, &raftlens_render::internal::FlowNode)| {
                 number(&other.identity, 'f') == number(&own.identity, 'f')
                     && !children(self.chart, *id).is_empty()
             };
