@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 use raftlens_analysis::internal::results::figures;
 use raftlens_formats::internal::format::TextDecoder;
-use raftlens_graph::internal::{Chart, included_files};
+use raftlens_import::internal::Chart;
+use raftlens_import::internal::from_dot::included_files;
 use raftlens_model::internal::text::with_line_feeds;
 use raftlens_viz::{DotOptions, FlowGraph};
 

@@ -5,7 +5,7 @@ use std::{fs, io};
 
 use encoding_rs::{UTF_16BE, UTF_16LE, mem};
 use raftlens_formats::internal::format::{TextDecoder, has_byte_order_mark};
-use raftlens_graph::internal::declares_latin1;
+use raftlens_import::internal::declares_latin1;
 use raftlens_model::internal::text::with_line_feeds;
 use thiserror::Error;
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use raftlens_graph::internal::Chart;
+use raftlens_import::internal::Chart;
 
 use super::{DrawArgs, Usage, from_source, misplaced, recipes, written};
 use crate::input::charts;

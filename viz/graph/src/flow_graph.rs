@@ -2,6 +2,8 @@
 
 use std::ops::{Deref, DerefMut};
 
+use raftlens_import::internal::from_dot::{DotOptions, read_dot};
+use raftlens_import::internal::parse::DotError;
 use raftlens_render::internal::{
     DrawError, DrawOptions, EdgeId, FlowEdge, FlowNode, Flowchart, NodeId,
 };
@@ -16,6 +18,27 @@ impl FlowGraph {
     /// An empty graph.
     pub fn new(title: impl Into<String>) -> FlowGraph {
         FlowGraph(Flowchart::new(title))
+    }
+
+    /// Reads a hand-written DOT file, expanding any macros.
+    ///
+    /// A node is identified by its name in the file, and a cluster by the names of its enclosing
+    /// subgraphs. The nodes, edges and clusters are the same as in Graphviz.
+    ///
+    /// ```
+    /// # use raftlens_graph as raftlens_viz;
+    /// use raftlens_viz::{FlowGraph, draw};
+    ///
+    /// let graph = FlowGraph::from_dot(b"digraph { checkout -> pay }", &Default::default())?;
+    /// assert_eq!((graph.node_count(), graph.edge_count()), (2, 1));
+    /// assert!(draw(&graph, &Default::default())?.contains("checkout"));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Errors
+    /// Fails if `bytes` is not valid DOT. The error has the file, line, column and expected input.
+    pub fn from_dot(bytes: &[u8], options: &DotOptions) -> Result<FlowGraph, DotError> {
+        read_dot(bytes, options).map(FlowGraph)
     }
 
     /// Returns the subgraph induced by the nodes that `keep` accepts, in the same order.

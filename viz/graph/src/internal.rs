@@ -3,15 +3,11 @@
 pub use crate::call_tree::names::ExpandError;
 pub use crate::collapse::CollapseOptions;
 pub use crate::compare::{ChangeKind, DiffChange, Difference, change_between, diff};
-pub use crate::input::chart::Chart;
-pub use crate::input::from_dot::encoding::declares_latin1;
-pub use crate::input::from_dot::included_files;
 pub use crate::input::from_spans::sites::site_of;
 pub use crate::input::from_spans::{
     ContextId, ContextTree, Edits, Limits, RootOperation, RootOperationSum, RunningTree, Scope,
     SpanContexts, StepError, TreeChart, is_tail_sampled, root_operations,
 };
-pub use crate::input::parse::DotErrorKind;
 #[cfg(feature = "source")]
 pub use crate::written_chart::check::{CheckOptions, Mismatch, fix};
 #[cfg(feature = "source")]

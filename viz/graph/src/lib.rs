@@ -31,16 +31,12 @@
 mod call_tree;
 mod collapse;
 mod compare;
-#[cfg(feature = "source")]
-mod fences;
 mod flow_graph;
 #[cfg(feature = "source")]
 pub mod from_source;
 mod input;
 #[doc(hidden)]
 pub mod internal;
-#[cfg(feature = "source")]
-mod mermaid;
 mod span_source;
 #[cfg(feature = "stored-words")]
 mod stored_words;
@@ -51,9 +47,9 @@ mod written_chart;
 pub use {graphviz_rust, petgraph};
 
 pub use flow_graph::{FlowGraph, draw};
-pub use input::from_dot::DotOptions;
 pub use input::from_spans::{FromTraceError, Options};
-pub use input::parse::DotError;
+pub use raftlens_import::internal::from_dot::DotOptions;
+pub use raftlens_import::internal::parse::DotError;
 pub use raftlens_layout::internal::Direction;
 pub use raftlens_render::internal::Heat;
 #[cfg(feature = "pdf")]

@@ -1,9 +1,9 @@
 //! Tests of graph diffs: matching, and the marks for added, removed, slower and faster elements.
 
+use raftlens_import::internal::Chart;
 use raftlens_render::internal::{DrawOptions, draw};
 
 use super::*;
-use crate::input::chart::Chart;
 
 fn run(edges: &[(&str, &str, u64)]) -> FlowGraph {
     let mut graph = FlowGraph::new("run");
@@ -64,7 +64,7 @@ fn a_graph_does_not_differ_from_itself() {
 
 #[test]
 fn versions_of_a_chart_are_compared_with_parallel_edges_and_ports() {
-    let read = |text: &str| FlowGraph::from(&Chart::parse(text).unwrap());
+    let read = |text: &str| FlowGraph::from(crate::Flowchart::from(&Chart::parse(text).unwrap()));
     let before = read("digraph { a -> b; a -> b; b -> c; d }");
     let after = read("digraph { a -> b; c -> b; b -> c; e }");
     // Converting a chart to a graph merges duplicate edges.

@@ -3,12 +3,12 @@
 //! No byte of the author's changes. The figures are a block between two comments at the end of the chart, which
 //! declares each node that ran again, with one more line in its label.
 
+use raftlens_import::internal::mermaid::MermaidChart;
+use raftlens_import::internal::preprocess::Macros;
 use raftlens_render::internal::{DotAttribute, FlowNode, Latency, Shape, escape, units};
 
 use super::findings::Findings;
 use super::read::{ChartEnd, ChartFile, ChartLanguage, ReadPlace};
-use crate::input::preprocess::Macros;
-use crate::mermaid::MermaidChart;
 
 /// The first and the last line of a block, in Mermaid and in DOT.
 const MERMAID_MARKS: [&str; 2] = [

@@ -4,10 +4,10 @@
 
 use std::collections::HashMap;
 
+use raftlens_import::internal::Chart;
 use raftlens_render::internal::{FlowEdge, FlowNode, NodeId};
 
 use crate::FlowGraph;
-use crate::input::chart::Chart;
 use crate::written_chart::{Findings, WrittenChart, mark};
 
 /// Draws some checked charts as one graph.

@@ -1,7 +1,8 @@
 //! What a check needs of a chart in any language: its nodes and edges, with their lines and their meanings.
 
+use raftlens_import::internal::{Chart, ChartNode};
+
 use crate::FlowGraph;
-use crate::input::chart::{Chart, ChartNode};
 
 /// One chart of a file.
 #[derive(Clone, Debug)]

@@ -1,9 +1,9 @@
 //! Lists the names that a node of a hand-written chart may stand for, the most specific first.
 
+use raftlens_import::internal::ChartNode;
 use raftlens_render::internal::letters;
 
 use super::model::{ModelRole, WrittenChart, has_class};
-use crate::input::chart::ChartNode;
 
 /// The classes by which an author declares that a node is an item of the source.
 const ITEM_CLASSES: [&str; 4] = ["function", "variable", "struct", "case"];

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use raftlens_import::internal::{Substitutions, html};
 use raftlens_render::internal::{
     EdgeId, EdgeKind, FlowEdge, FlowNode, NodeId, Presence, Provenance,
 };
@@ -10,8 +11,6 @@ use super::figures::{self, DotLabel};
 use super::findings::{Findings, Found};
 use super::model::WrittenChart;
 use crate::FlowGraph;
-use crate::input::from_dot::html;
-use crate::input::from_dot::label::Substitutions;
 
 impl WrittenChart {
     /// Returns the chart as its author drew it, with the figures in its nodes. A contradiction is red, and an

@@ -286,7 +286,7 @@ fn declared_latin_1_is_decoded() {
 #[test]
 #[ignore = "needs Graphviz; `make test-graphviz` runs it"]
 fn colour_schemes_match_graphviz() {
-    let schemes: Vec<Vec<&str>> = include_str!("../../src/input/from_dot/brewer.txt")
+    let schemes: Vec<Vec<&str>> = include_str!("../../../import/src/from_dot/brewer.txt")
         .lines()
         .filter(|line| !line.starts_with('#'))
         .map(|line| line.split(' ').collect())

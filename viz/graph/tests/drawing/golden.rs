@@ -6,8 +6,8 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use expect_test::expect_file;
-use raftlens_graph::internal::Chart;
 use raftlens_graph::{DrawOptions, EdgeKind, FlowEdge, FlowGraph, Format, NodeKind, draw};
+use raftlens_import::internal::Chart;
 
 use crate::fixtures::{add_node, chart, connect, data};
 

@@ -24,7 +24,7 @@ fn check(what: &str, graph: &FlowGraph) -> String {
     assert_eq!(layout_violations(&sized, &placed), Vec::<String>::new(), "{what}");
     let format = |format| DrawOptions { format, ..DrawOptions::default() };
     let dot = draw(graph, &format(Format::Dot)).unwrap();
-    let chart = raftlens_graph::internal::Chart::parse(&dot)
+    let chart = raftlens_import::internal::Chart::parse(&dot)
         .unwrap_or_else(|e| panic!("{what}: {e}\n{dot}"));
     assert_eq!(chart.boxes.len(), graph.node_count(), "{what}");
     assert_eq!(chart.arrows.len(), graph.edge_count(), "{what}");

@@ -3,8 +3,9 @@
 
 use std::ops::Range;
 
+use raftlens_import::internal::{Chart, ChartNode};
+
 use super::Mismatch;
-use crate::input::chart::{Chart, ChartNode};
 use crate::written_chart::{code_name, is_same_file, last_segment};
 
 /// A chart with fixes applied.

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::fs;
 
+use raftlens_import::internal::from_dot::DotOptions;
 use raftlens_render::internal::Provenance;
 
 use super::*;
-use crate::DotOptions;
 use crate::from_source::SourceModel;
 use crate::written_chart::check::CheckOptions;
 use crate::written_chart::{ChartFile, Evidence};

@@ -2,17 +2,16 @@
 
 use std::path::PathBuf;
 
+use raftlens_import::internal::from_dot::DotOptions;
+use raftlens_import::internal::parse::{
+    Document, DocumentLimits, DotError, DotErrorKind, Edge, LayeredAttributes,
+};
+use raftlens_import::internal::preprocess::Source;
+use raftlens_import::internal::{ChartError, convert, from_dot, parse, preprocess};
 use raftlens_render::internal::{Cell, FlowNode, Shape};
 
 use super::budget::{self, Budget};
 use super::{BlockError, Parsed};
-use crate::input::chart::{ChartError, convert};
-use crate::input::from_dot::DotOptions;
-use crate::input::parse::{
-    Document, DocumentLimits, DotError, DotErrorKind, Edge, LayeredAttributes,
-};
-use crate::input::preprocess::Source;
-use crate::input::{from_dot, parse, preprocess};
 use crate::written_chart::figures::{DotLabel, Labels};
 use crate::written_chart::model::{Meaning, ModelRole, WrittenChart, WrittenEdge, WrittenNode};
 
@@ -65,7 +64,7 @@ pub(super) fn read(
         skipped.push((lines.at(document.end), "skipped the graphs after the first"));
     }
     Ok(Parsed {
-        chart: WrittenChart { chart, line: 1, nodes, edges, picture },
+        chart: WrittenChart { chart, line: 1, nodes, edges, picture: picture.into() },
         labels,
         end,
         skipped,

@@ -1,9 +1,9 @@
 //! Finds the code blocks of a Markdown page that hold charts.
 
 use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag};
+use raftlens_import::internal::fences;
 
 use super::{ChartLanguage, ReadBlock};
-use crate::fences;
 
 /// The tags that start a chart in the templates of Hugo and Jekyll.
 const SHORTCODES: [&str; 3] = ["{{<", "{{%", "{%"];

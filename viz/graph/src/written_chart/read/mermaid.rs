@@ -1,15 +1,15 @@
 //! Converts a Mermaid flowchart to the model of a hand-written chart.
 
+use raftlens_import::internal::from_dot::DotOptions;
+use raftlens_import::internal::mermaid::{
+    MermaidChart, MermaidEdge, MermaidError, MermaidErrorKind, MermaidNode,
+};
+use raftlens_import::internal::{Chart, ChartEdge, ChartNode, mermaid};
 use raftlens_render::internal::EdgeKind;
 
 use super::budget::Budget;
 use super::{BlockError, Parsed};
 use crate::FlowGraph;
-use crate::input::chart::{Chart, ChartEdge, ChartNode};
-use crate::input::from_dot::DotOptions;
-use crate::mermaid::{
-    self, MermaidChart, MermaidEdge, MermaidError, MermaidErrorKind, MermaidNode,
-};
 use crate::written_chart::figures::Labels;
 use crate::written_chart::model::{Meaning, ModelRole, WrittenChart, WrittenEdge, WrittenNode};
 

@@ -9,11 +9,11 @@ mod mermaid;
 
 use std::path::{Path, PathBuf};
 
+use raftlens_import::internal::from_dot::DotOptions;
 use thiserror::Error;
 
 use super::figures::{Labels, strip};
 use super::model::WrittenChart;
-use crate::input::from_dot::DotOptions;
 use budget::Budget;
 use file_lines::FileLines;
 
@@ -134,7 +134,7 @@ impl ChartLanguage {
         let is_dot = |line: &str| {
             line.starts_with("graph") && line.split(';').next().is_some_and(|it| it.contains('{'))
         };
-        match crate::mermaid::is_flowchart(text) && !text.lines().any(is_dot) {
+        match raftlens_import::internal::mermaid::is_flowchart(text) && !text.lines().any(is_dot) {
             true => ChartLanguage::Mermaid,
             false => ChartLanguage::Dot,
         }
@@ -205,8 +205,12 @@ impl ChartFile {
             self.skipped.push((line_in_file(1), "skipped, as its comment asks".to_owned()));
             return Ok(());
         }
-        if is_in_page && is_mermaid && !crate::mermaid::is_flowchart(&block.text) {
-            let kind = crate::mermaid::diagram_type(&block.text).unwrap_or("an empty block");
+        if is_in_page
+            && is_mermaid
+            && !raftlens_import::internal::mermaid::is_flowchart(&block.text)
+        {
+            let kind = raftlens_import::internal::mermaid::diagram_type(&block.text)
+                .unwrap_or("an empty block");
             self.skipped.push((line_in_file(1), format!("skipped: {kind} is not a flowchart")));
             return Ok(());
         }

@@ -6,9 +6,9 @@
 use std::ops::Range;
 
 use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag};
+use raftlens_import::internal::fences;
 
 use super::names::line_at;
-use crate::fences;
 
 const LANGUAGE: &str = "raftlens";
 
