@@ -119,7 +119,7 @@ fuzz: setup
 # Check that text fits its box in Chromium, rsvg-convert and resvg, and that Mermaid parses our output.
 # Prints SKIPPED for a viewer, font or parser that is not installed.
 test-browser: setup
-	$(TEST) --test drawing -- viewers:: mermaid_parser:: --ignored --nocapture
+	$(TEST) --test drawing --test written_charts -- viewers:: mermaid_parser:: --ignored --nocapture
 
 # Inject faults into real etcd clusters and analyse their logs. Builds etcd once; needs Go.
 test-etcd: setup

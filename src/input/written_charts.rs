@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
-use raftlens_graph::internal::{ChartFile, Evidence, Findings, Run};
+use raftlens_check::internal::{ChartFile, Evidence, Findings, Run};
 use raftlens_logs::readers::join;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::{CallFlowOptions, SourceModel};

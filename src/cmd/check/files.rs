@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::{Error, Result, bail};
 use raftlens_analysis::internal::results::figures;
-use raftlens_graph::internal::ChartLanguage;
+use raftlens_check::internal::ChartLanguage;
 
 use super::CheckArgs;
 use crate::cmd::Usage;

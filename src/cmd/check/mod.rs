@@ -12,7 +12,7 @@ use anyhow::Result;
 use clap::{Args, ValueEnum};
 use raftlens_analysis::internal::results::figures;
 use raftlens_analysis::internal::show::document::Document;
-use raftlens_graph::internal::CheckOptions;
+use raftlens_check::internal::CheckOptions;
 use serde_json::json;
 
 use crate::args::feature_args::FeatureArgs;

@@ -3,7 +3,7 @@
 use anyhow::Result;
 use raftlens_analysis::internal::results::figures;
 use raftlens_analysis::internal::show::document::Document;
-use raftlens_graph::internal::{
+use raftlens_check::internal::{
     ChartLanguage, CheckOptions, Evidence, Findings, Mismatch, Remark, WrittenChart, fix,
 };
 use serde_json::{Value, json};

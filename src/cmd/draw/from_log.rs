@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use raftlens_analysis::internal::results::{ReadBranch, figures};
-use raftlens_graph::internal::logged;
+use raftlens_check::internal::logged;
 use raftlens_logs::readers::as_functions;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_tracer::analysis::{self, Analysis};

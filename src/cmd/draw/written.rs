@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, bail, ensure};
 use raftlens_analysis::internal::results::figures;
-use raftlens_graph::internal::{ChartLanguage, CheckOptions, merge_checked};
+use raftlens_check::internal::{ChartLanguage, CheckOptions, merge_checked};
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::{FlowGraph, Heat};
 

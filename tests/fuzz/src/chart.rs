@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use raftlens_check::internal::{ChartFile, CheckOptions, Evidence, Run};
 use raftlens_graph::DotOptions;
-use raftlens_graph::internal::{ChartFile, CheckOptions, Evidence, Run};
 use raftlens_model::internal::text::with_line_feeds;
 use raftlens_model::{Resource, Span, SpanId, TraceId, TraceSet};
 

@@ -3,24 +3,17 @@
 pub use crate::call_tree::names::ExpandError;
 pub use crate::collapse::CollapseOptions;
 pub use crate::compare::{ChangeKind, DiffChange, Difference, change_between, diff};
+#[cfg(feature = "source")]
+pub use crate::input::from_source::aliases::{find_data, find_functions};
+#[cfg(feature = "source")]
+pub use crate::input::from_source::call_flow::comments::SourceText;
 pub use crate::input::from_spans::sites::site_of;
 pub use crate::input::from_spans::{
     ContextId, ContextTree, Edits, Limits, RootOperation, RootOperationSum, RunningTree, Scope,
     SpanContexts, StepError, TreeChart, is_tail_sampled, root_operations,
 };
 #[cfg(feature = "source")]
-pub use crate::written_chart::check::{CheckOptions, Mismatch, fix};
-#[cfg(feature = "source")]
-pub use crate::written_chart::merge::merge_checked;
-#[cfg(feature = "source")]
-pub use crate::written_chart::{
-    ChartFile, ChartLanguage, Evidence, Findings, Remark, Run, WrittenChart,
-};
-
-#[cfg(feature = "source")]
-pub mod logged {
-    pub use crate::written_chart::logged::{annotate, mark_silent};
-}
+pub use crate::input::from_spans::{NameIndex, Operation, is_frame};
 
 #[cfg(feature = "source")]
 pub mod recipe {

@@ -41,9 +41,6 @@ mod span_source;
 #[cfg(feature = "stored-words")]
 mod stored_words;
 
-#[cfg(feature = "source")]
-mod written_chart;
-
 pub use {graphviz_rust, petgraph};
 
 pub use flow_graph::{FlowGraph, draw};

@@ -16,8 +16,8 @@ mod fuzz_source;
 mod golden;
 mod hard_graphs;
 mod hostile;
+mod labelled;
 mod labels;
-mod mermaid_parser;
 mod mutated;
 #[cfg(feature = "pdf")]
 mod pictures;

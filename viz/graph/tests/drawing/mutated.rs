@@ -90,3 +90,36 @@ pub(crate) fn replay(name: &str, pieces: &[&str], rounds: usize, mut read: impl 
         read(&bytes);
     }
 }
+
+/// Tokens of DOT that the mutator inserts.
+#[allow(dead_code, reason = "the target of Rust source has its own")]
+pub(crate) const DOT_TOKENS: [&str; 28] = [
+    "{",
+    "}",
+    "[",
+    "]",
+    "->",
+    "--",
+    "\"",
+    "<",
+    ">",
+    "|",
+    ";",
+    ",",
+    ":",
+    "=",
+    "\\",
+    "\\\n",
+    "\n",
+    "#",
+    "subgraph cluster_x {",
+    "strict ",
+    "node [shape=record label=\"",
+    "#define a ",
+    "#if 1\n",
+    "#endif\n",
+    "label=<<table><tr><td port='p'>",
+    "rank=same ",
+    "/*",
+    "读",
+];

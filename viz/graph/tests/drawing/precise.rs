@@ -112,7 +112,7 @@ fn a_stale_index_is_ignored() {
 
     // An index of another program matches no file.
     let mut own =
-        SourceGraph::read(&[Path::new(env!("CARGO_MANIFEST_DIR")).join("src/written_chart/check")])
+        SourceGraph::read(&[Path::new(env!("CARGO_MANIFEST_DIR")).join("../check/src/check")])
             .unwrap();
     let before = own.clone();
     assert_eq!(own.correct(&index), CorrectionCounts::default());

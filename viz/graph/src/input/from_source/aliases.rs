@@ -26,7 +26,7 @@ pub(crate) fn without_decoration(name: &str) -> &str {
 
 /// Returns the functions that `name` means. It may choose among functions of one name as Rust does, in
 /// `<Post as Letters>::send`, or as a chart's label does: `send (Letters)`, `send (line 7)`, `send cfg(unix)`.
-pub(crate) fn find_functions(graph: &SourceGraph, outlines: &Outlines, name: &str) -> Vec<usize> {
+pub fn find_functions(graph: &SourceGraph, outlines: &Outlines, name: &str) -> Vec<usize> {
     let name = without_decoration(name);
     let qualified = name.strip_prefix('<').and_then(|rest| {
         let (owner, rest) = rest.split_once(" as ")?;
@@ -54,7 +54,7 @@ pub(crate) fn find_functions(graph: &SourceGraph, outlines: &Outlines, name: &st
 }
 
 /// Returns the names of the structs and variants that `name` means through an import or a type alias.
-pub(crate) fn find_data(graph: &SourceGraph, outlines: &Outlines, name: &str) -> Vec<String> {
+pub fn find_data(graph: &SourceGraph, outlines: &Outlines, name: &str) -> Vec<String> {
     let real_name = |(target, rest): (&Target, &str)| match target {
         Target::Type(id) => Some(format!("{}{rest}", graph.names[*id].name)),
         Target::Path(_) => None,

@@ -42,13 +42,17 @@ pub(crate) mod sites;
 mod source_words;
 mod steps;
 
+#[cfg(feature = "source")]
+pub use contexts::Operation;
+#[cfg(feature = "source")]
+pub(crate) use contexts::RecordedCall;
 pub use contexts::{ContextId, ContextTree, Fold, RunningTree, SpanContexts, is_tail_sampled};
 pub use edits::{Edits, StepError};
 pub use growth::{Limits, TreeChart};
+#[cfg(feature = "source")]
+pub use name_index::NameIndex;
+#[cfg(feature = "source")]
+pub use names::is_frame;
 pub use options::{FromTraceError, Options};
 pub use roots::{RootOperation, RootOperationSum, root_operations};
 pub use scope::Scope;
-#[cfg(feature = "source")]
-pub(crate) use {
-    contexts::Operation, contexts::RecordedCall, name_index::NameIndex, names::is_frame,
-};

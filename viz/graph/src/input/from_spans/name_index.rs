@@ -18,7 +18,7 @@ use crate::call_tree::names::WILDCARDS;
 
 /// Some operations, by the keys of their names.
 #[derive(Debug, Default)]
-pub(crate) struct NameIndex {
+pub struct NameIndex {
     by_name: HashMap<String, Vec<usize>>,
     /// By their services, modules and types.
     by_owner: HashMap<String, Vec<usize>>,
@@ -27,7 +27,7 @@ pub(crate) struct NameIndex {
 }
 
 impl NameIndex {
-    pub(crate) fn new(all: &[Operation]) -> NameIndex {
+    pub fn new(all: &[Operation]) -> NameIndex {
         let mut index = NameIndex::default();
         for (id, operation) in all.iter().enumerate() {
             for key in name_keys(operation) {
@@ -42,7 +42,7 @@ impl NameIndex {
     }
 
     /// Returns the operations among `all` that a name means, in order. A wildcard stands for itself.
-    pub(crate) fn find(&self, all: &[Operation], name: &str, is_exact_only: bool) -> Vec<usize> {
+    pub fn find(&self, all: &[Operation], name: &str, is_exact_only: bool) -> Vec<usize> {
         let lists = lookup_keys(name).into_iter().filter_map(|key| self.by_name.get(&key));
         let candidates = BTreeSet::from_iter(lists.flatten().copied());
 
@@ -64,7 +64,7 @@ impl NameIndex {
     }
 
     /// Whether the title of a frame names the service, type or module of any operation.
-    pub(crate) fn has_frame(&self, title: &str) -> bool {
+    pub fn has_frame(&self, title: &str) -> bool {
         self.frames.contains(&key(title))
     }
 }

@@ -195,7 +195,7 @@ pub(super) fn frames(operation: &Operation) -> impl Iterator<Item = &str> {
 
 /// Whether the title of a frame in a hand-written chart names the service, type or module of an operation.
 #[cfg(feature = "source")]
-pub(crate) fn is_frame(operation: &Operation, title: &str) -> bool {
+pub fn is_frame(operation: &Operation, title: &str) -> bool {
     frames(operation).any(|frame| has_same_words(title, frame))
 }
 

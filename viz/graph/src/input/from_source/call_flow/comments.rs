@@ -9,7 +9,7 @@ const MAX_SKIPPED_LINES: usize = 12;
 const MAX_STATEMENT_LINES: usize = 40;
 
 /// The lines of a source file.
-pub(crate) struct SourceText<'a> {
+pub struct SourceText<'a> {
     lines: Vec<&'a str>,
 }
 
@@ -23,7 +23,7 @@ pub(super) struct Comment {
 }
 
 impl<'a> SourceText<'a> {
-    pub(crate) fn new(text: &'a str) -> SourceText<'a> {
+    pub fn new(text: &'a str) -> SourceText<'a> {
         SourceText { lines: text.strip_prefix('\u{feff}').unwrap_or(text).lines().collect() }
     }
 
@@ -33,7 +33,7 @@ impl<'a> SourceText<'a> {
     }
 
     /// Returns the code in `range` on one line, without comments, attributes and visibility.
-    pub(crate) fn code(&self, range: TextRange) -> String {
+    pub fn code(&self, range: TextRange) -> String {
         let mut code = String::new();
         let mut attribute_depth = 0;
         for number in range.start.0..=range.end.0 {

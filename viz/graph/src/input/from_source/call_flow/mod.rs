@@ -250,7 +250,8 @@ impl SourceModel {
         }
     }
 
-    pub(crate) fn outlines(&self) -> &Outlines {
+    #[doc(hidden)]
+    pub fn outlines(&self) -> &Outlines {
         &self.outlines
     }
 

@@ -11,10 +11,10 @@ use crate::FlowGraph;
 
 /// What the spans of a context add up to.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Figures {
-    pub(crate) calls: u64,
+pub struct Figures {
+    pub calls: u64,
     /// Those of the calls that came from the context itself or from below it, and not from its caller.
-    pub(crate) recursive_calls: u64,
+    pub recursive_calls: u64,
     pub(crate) failures: u64,
     /// A lower bound: a future that is dropped directly after a poll looks like one that has completed.
     pub(crate) cancellations: u64,
@@ -29,10 +29,10 @@ pub(crate) struct Figures {
     pub(crate) busy_ns: u128,
     pub(crate) longest_poll_ns: u64,
     /// The durations of its spans. A recursive call that starts within the outer one is part of that.
-    pub(crate) latency: Latency,
+    pub latency: Latency,
     pub(crate) self_times: Latency,
     /// The time in which any of its spans is open, in nanoseconds, added up over the requests.
-    pub(crate) open_ns: u128,
+    pub open_ns: u128,
     /// The times of its spans, in nanoseconds since the Unix epoch. A stream keeps only the current request.
     pub(super) periods: Vec<Range<u64>>,
     /// What a running tree keeps in place of those.
@@ -153,9 +153,9 @@ pub(crate) struct WaitBounds {
 
 /// How the spans of a context were reached from their caller.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Arrivals {
+pub struct Arrivals {
     /// The number of spans, without recursive calls.
-    pub(crate) count: u64,
+    pub count: u64,
     /// The number of spans of the caller that have any of them.
     pub(crate) callers: u64,
     /// The number that ran on another task, thread or process than their caller.
@@ -169,16 +169,16 @@ pub(crate) struct Arrivals {
     /// The time in which the spans of the caller waited for any of them, in nanoseconds.
     pub(crate) awaited_ns: u128,
     /// The number that their caller did not wait for.
-    pub(crate) detached: u64,
+    pub detached: u64,
     /// The number that had nine tenths of their time after the server span of their caller.
     pub(crate) after_response: u64,
     /// The number that a link leads to, and that have further links.
     pub(crate) batches: u64,
     /// The number that only the times connect to their caller, and of those that stick out of it.
-    pub(crate) inferred: u64,
+    pub inferred: u64,
     pub(crate) outside: u64,
     /// The number that only lie within their caller, on a track that interleaves its jobs.
-    pub(crate) nested: u64,
+    pub nested: u64,
     /// The number that were reached through wrappers, and the operations of those, outermost first.
     pub(crate) indirect: u64,
     pub(crate) wrappers: Vec<usize>,

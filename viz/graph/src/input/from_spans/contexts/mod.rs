@@ -52,7 +52,7 @@ pub(crate) use data::{DataEdge, QueueId};
 pub(crate) use figures::{Arrivals, Figures, Merged};
 pub use fold::Fold;
 pub use marks::is_tail_sampled;
-pub(crate) use operations::Operation;
+pub use operations::Operation;
 #[cfg(feature = "source")]
 pub(crate) use recorded::RecordedCall;
 pub use running::RunningTree;
@@ -69,20 +69,20 @@ const MAX_DEPTH: usize = 500;
 
 /// The spans of one operation below one node.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Context {
-    pub(crate) caller: Option<ContextId>,
-    pub(crate) operation: usize,
+pub struct Context {
+    pub caller: Option<ContextId>,
+    pub operation: usize,
     pub(crate) depth: usize,
     /// Whether a link leads to its spans, in place of a parent.
-    pub(crate) is_link: bool,
+    pub is_link: bool,
     /// The queue that its spans name.
     pub(crate) queue: Option<QueueId>,
     /// The values that its spans exchange with other nodes.
     pub(crate) data_edges: Vec<DataEdge>,
-    pub(crate) figures: Figures,
+    pub figures: Figures,
     /// In a comparison, the figures of the earlier run.
     pub(crate) before: Figures,
-    pub(crate) arrivals: Arrivals,
+    pub arrivals: Arrivals,
     /// The first start of its spans, in nanoseconds since the Unix epoch.
     pub(crate) start_ns: u64,
     pub(crate) recursion: Option<Recursion>,
@@ -130,7 +130,7 @@ pub(crate) struct Recursion {
 /// The calling contexts of the chunks so far.
 #[derive(Clone, Default)]
 pub struct ContextTree {
-    pub(crate) contexts: Vec<Context>,
+    pub contexts: Vec<Context>,
     operations: Operations,
     /// The operations whose own names look like patterns, by those names. It is built when a user's name is one.
     pub(super) exact_names: OnceLock<ExactNames>,
@@ -401,18 +401,18 @@ impl ContextTree {
 
     /// Returns the caller and the callee of each call, in order. A recursive call leads to an ancestor.
     #[cfg(feature = "source")]
-    pub(crate) fn calls(&self) -> std::collections::BTreeSet<(ContextId, ContextId)> {
+    pub fn calls(&self) -> std::collections::BTreeSet<(ContextId, ContextId)> {
         let of_contexts =
             self.contexts.iter().enumerate().filter_map(|(id, it)| Some((it.caller?, id)));
         let recursive = self.callees.iter().filter_map(|(call, id)| Some((call.caller?, *id)));
         of_contexts.chain(recursive).collect()
     }
 
-    pub(crate) fn operation(&self, id: ContextId) -> &Operation {
+    pub fn operation(&self, id: ContextId) -> &Operation {
         &self.operations.all[self.contexts[id].operation]
     }
 
-    pub(crate) fn operations(&self) -> &[Operation] {
+    pub fn operations(&self) -> &[Operation] {
         &self.operations.all
     }
 

@@ -29,19 +29,19 @@ use crate::span_source::{Placement, SpanSite};
 
 /// What the spans, events or waits of one operation have in common.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Operation {
+pub struct Operation {
     /// Its names, kind and source location. The owner is only one that the spans state.
-    pub(crate) node: FlowNode,
-    pub(crate) service: String,
+    pub node: FlowNode,
+    pub service: String,
     /// Its module or type; empty if the spans name none.
-    pub(crate) module: String,
+    pub module: String,
     /// The database system that it calls, such as `redis`.
     pub(crate) database: Option<String>,
     /// The table in the statement of its first span.
     pub(crate) table: Option<String>,
     /// The name of its spans, if a recipe or its route names it instead.
     pub(crate) renamed_from: Option<String>,
-    pub(crate) is_client: bool,
+    pub is_client: bool,
     pub(crate) is_wait: bool,
     /// Whether it is an event that passes a value, and calls nothing.
     pub(crate) is_data: bool,
@@ -53,17 +53,17 @@ pub(crate) struct Operation {
     /// Whether they are async slices or the jobs of an event loop, whose nesting records no call.
     pub(crate) is_interleaved: bool,
     /// Whether its spans are the start of a request: a server's, a consumer's or a Raft store's.
-    pub(crate) is_request: bool,
+    pub is_request: bool,
     /// Whether they are other work of a Raft store than a request, such as a round of its thread.
     pub(crate) is_store_work: bool,
     /// Whether it stands for all that exceeds the limits of the tree.
-    pub(crate) is_rest: bool,
+    pub is_rest: bool,
     /// Whether it stands for a whole run, whose steps have no common parent.
-    pub(crate) is_run: bool,
+    pub is_run: bool,
     /// The code that creates its spans. In a comparison, that is of the later run.
     pub(crate) site: SpanSite,
     /// For an event or a wait: the operation of its span.
-    pub(crate) outer: Option<usize>,
+    pub outer: Option<usize>,
     /// What a source says about it, and its node without that.
     pub(crate) placement: Placement,
     pub(super) recorded: Option<Box<FlowNode>>,

@@ -22,76 +22,7 @@ use super::*;
 
 const INDENTED: Indented = Indented { width: 730.0, is_inverted: false };
 
-const BAKERY: &str = r#"
-use std::sync::mpsc::{Receiver, Sender};
-
-use ledger::Book;
-
-pub struct Order {
-    /// Grams, without the tin.
-    pub weight: u32,
-    #[allow(unused)]
-    pub(crate) toppings: Vec<(String, u8)>,
-}
-pub enum Job { Bake(Order), Clean { oven: u8 } }
-pub enum Verdict { Accepted, TooHeavy }
-pub struct ShopError;
-fn sold_out() -> ShopError { ShopError }
-
-pub trait Till { fn charge(&self, cents: u32); }
-pub struct Register { book: Book }
-impl Till for Register { fn charge(&self, cents: u32) { self.book.append_entry(cents); } }
-pub struct MockTill { book: Book }
-impl Till for MockTill { fn charge(&self, cents: u32) { self.book.append_entry(cents); } }
-pub struct Void;
-impl Till for Void { fn charge(&self, _: u32) {} }
-
-pub struct Shop { jobs: Sender<Job>, open: bool, price: u32, metrics: Counters, bell: Option<Box<dyn Fn()>> }
-impl Shop {
-    /// Takes an order, e.g. a loaf. Nothing else happens here.
-    #[inline]
-    pub fn take(&self, weight: u32, till: &dyn Till) -> Verdict {
-        self.metrics.orders.add_one();
-        log::info!("{}", describe(weight));
-        if !self.is_open() {
-            sold_out();
-            return Verdict::TooHeavy;
-        }
-        // 先收钱，
-        // 再烤面包。其余不提。
-        till.charge(self.price().clone());
-        let order = Order { weight, toppings: Vec::new() };
-        self.jobs.send(Job::Bake(order)).unwrap();
-        Verdict::Accepted
-    }
-    fn is_open(&self) -> bool { self.open }
-    fn price(&self) -> u32 { self.price }
-    pub fn on_ring(&mut self, bell: impl Fn() + 'static) { self.bell = Some(Box::new(bell)); }
-    pub fn ring(&self) { if let Some(bell) = &self.bell { bell(); } }
-}
-fn describe(weight: u32) -> String { weight.to_string() }
-pub fn install(shop: &mut Shop) { shop.on_ring(|| greet()); }
-fn greet() {}
-
-pub fn start(jobs: Receiver<Job>) {
-    let baker = move || work(jobs);
-    std::thread::spawn(baker);
-}
-fn work(jobs: Receiver<Job>) {
-    for job in jobs {
-        match job {
-            Job::Bake(order) => bake(order),
-            Job::Clean { oven } => scrub(oven),
-        }
-    }
-}
-macro_rules! both_sides { ($tray:expr) => { $tray.turn(); brown() }; }
-struct Tray;
-impl Tray { fn turn(&self) {} }
-fn bake(_: Order) { let tray = Tray; both_sides!(tray); }
-fn brown() {}
-fn scrub(_: u8) {}
-"#;
+const BAKERY: &str = include_str!("bakery.txt");
 
 fn model(source: &str) -> SourceModel {
     let directory = tempfile::tempdir().unwrap();
