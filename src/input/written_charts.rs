@@ -118,8 +118,7 @@ impl Inputs {
 
         let mut traces = input::read_all(args.traces, options)?;
         join(&mut traces);
-        let placed_in =
-            inputs.source.clone().map(|it| SpanSource::new(it, &CallFlowOptions::default()));
+        let placed_in = inputs.source.clone().map(|it| it.span_source(&CallFlowOptions::default()));
         inputs.run = Some(run(&traces, placed_in).with_context(|| source_names(args.traces))?);
         Ok(inputs)
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use raftlens_graph::internal::recipe::Recipe;
+use raftlens_callgraph::internal::recipe::Recipe;
 use raftlens_render::internal::draw_with_geometry;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::{CallFlow, CallFlowOptions, EdgeKind, FlowGraph, NodeKind, SpanSource};
@@ -27,7 +27,7 @@ fn chart(traces: &TraceSet, root: &str, keys: &str) -> FlowGraph {
     let mut options = CallFlowOptions::default();
     (options.spans.root, options.edits, options.max_nodes) =
         (Some(root.to_owned()), recipe.edits(), recipe.max_nodes);
-    options.source = Some(SpanSource::new(Arc::clone(&CORE), &recipe.options()));
+    options.source = Some(Arc::clone(&CORE).span_source(&recipe.options()));
     CallFlow::of_program(traces, None, &options).unwrap().graph
 }
 

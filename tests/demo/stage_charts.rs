@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Arc, LazyLock};
 
-use raftlens_graph::internal::recipe::Recipe;
+use raftlens_callgraph::internal::recipe::Recipe;
 use raftlens_test_support::snapshot::assert_snapshot;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::SourceModel;
@@ -67,7 +67,7 @@ fn draw_recipes() -> Vec<(String, Recipe, FlowGraph)> {
         let mut options = CallFlowOptions::default();
         (options.title, options.spans.root) = (recipe.title.clone(), recipe.root.clone());
         options.edits = recipe.edits();
-        options.source = Some(SpanSource::new(Arc::clone(&CORE), &recipe.options()));
+        options.source = Some(Arc::clone(&CORE).span_source(&recipe.options()));
 
         let spans = if is_of_demo(&recipe) { &*DEMO_SPANS } else { &*LEASE_SPANS };
         let graph = CallFlow::of_program(spans, None, &options).unwrap().graph;

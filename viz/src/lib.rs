@@ -94,5 +94,15 @@ mod waterfall;
 
 pub use call_flow::{CallFlow, CallFlowError, CallFlowOptions, Drawn, call_flow};
 pub use incident::incident_timeline;
+#[cfg(feature = "source")]
 #[doc(inline)]
-pub use raftlens_graph::*;
+pub use raftlens_callgraph as from_source;
+#[cfg(feature = "pdf")]
+pub use raftlens_graph::pdf;
+pub use raftlens_graph::{
+    Direction, DotError, DotOptions, DrawError, DrawOptions, EdgeId, EdgeKind, Engine, FlowEdge,
+    FlowGraph, FlowNode, Flowchart, Format, FromTraceError, Heat, NodeId, NodeKind, Options,
+    SpanSource, draw, graphviz_rust, petgraph,
+};
+#[cfg(feature = "png")]
+pub use raftlens_graph::{Picture, PictureError, PictureOptions, png};

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use anyhow::{Context as _, Result, ensure};
 use raftlens_analysis::internal::results::figures;
 use raftlens_analysis::internal::show::document::Document;
-use raftlens_graph::internal::recipe;
-use raftlens_graph::internal::recipe::{Change, SnapshotChangeKind};
+use raftlens_callgraph::internal::recipe;
+use raftlens_callgraph::internal::recipe::{Change, SnapshotChangeKind};
 use serde_json::{Value, json};
 
 use crate::cmd::source_charts::Loader;

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use clap::ValueEnum;
-use raftlens_graph::internal::recipe::Recipe;
+use raftlens_callgraph::internal::recipe::Recipe;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::{CallFlowError, Collapsed};
 use raftlens_viz::{FlowGraph, SpanSource};

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result, bail, ensure};
 use raftlens_analysis::internal::results::figures;
 use raftlens_analysis::internal::show::terminal;
-use raftlens_graph::internal::recipe::Recipe;
+use raftlens_callgraph::internal::recipe::Recipe;
 
 use super::{DrawArgs, from_source};
 use crate::cmd::Usage;

@@ -1,7 +1,7 @@
 //! The plain call graph of a source, reduced until it is legible.
 
 use anyhow::{Result, bail};
-use raftlens_graph::internal::recipe::Recipe;
+use raftlens_callgraph::internal::recipe::Recipe;
 use raftlens_render::internal::fitted_font_size;
 use raftlens_viz::FlowGraph;
 use raftlens_viz::from_source::{FlowOptions, SourceModel, callers_graph, flow_graph};

@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result, anyhow};
 use clap::ValueEnum;
-use raftlens_graph::internal::recipe::Recipe;
+use raftlens_callgraph::internal::recipe::Recipe;
 use raftlens_logs::readers::join;
 use raftlens_tracer::analysis::Retain;
 use raftlens_tracer::model::TraceSet;
@@ -91,7 +91,7 @@ impl<'a> Loader<'a> {
 
         let model = self.model(recipe)?;
         self.report(None);
-        Ok(Some(SpanSource::new(model, &recipe.options())))
+        Ok(Some(model.span_source(&recipe.options())))
     }
 
     /// Returns the chart of a recipe that draws spans.

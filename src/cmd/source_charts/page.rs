@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::{Context as _, Result, anyhow};
-use raftlens_graph::internal::recipe;
-use raftlens_graph::internal::recipe::{Block, Recipe};
+use raftlens_callgraph::internal::recipe;
+use raftlens_callgraph::internal::recipe::{Block, Recipe};
 use raftlens_model::internal::text::with_line_feeds;
 
 use super::paths;

@@ -3,7 +3,7 @@
 
 use clap::ValueEnum;
 use raftlens_analysis::internal::results::figures;
-use raftlens_graph::internal::recipe::Recipe;
+use raftlens_callgraph::internal::recipe::Recipe;
 use raftlens_render::internal::fitted_font_size;
 use raftlens_viz::FlowGraph;
 use raftlens_viz::from_source::{FlowOptions, PartKind, Parts, SourceGraph, flow_graph};

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use raftlens_graph::internal::recipe::Recipe;
+use raftlens_callgraph::internal::recipe::Recipe;
 
 pub(crate) use crate::output::paths::{real, relative};
 

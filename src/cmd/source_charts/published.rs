@@ -6,8 +6,8 @@ use std::{fs, io};
 
 use anyhow::{Context as _, Result, anyhow, bail};
 use percent_encoding::percent_decode_str;
-use raftlens_graph::internal::recipe;
-use raftlens_graph::internal::recipe::{Block, Recipe, Snapshot};
+use raftlens_callgraph::internal::recipe;
+use raftlens_callgraph::internal::recipe::{Block, Recipe, Snapshot};
 use raftlens_viz::from_source::CallFlowError;
 use raftlens_viz::{FlowGraph, Heat};
 

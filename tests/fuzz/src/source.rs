@@ -1,9 +1,7 @@
 //! The invariants of the Rust source reader for arbitrary bytes. Shared by the fuzz target and the
 //! `fuzz_source` test, which needs no fuzzer.
 
-use raftlens_graph::from_source::{
-    CallFlowOptions, FlowOptions, SourceGraph, SourceModel, flow_graph,
-};
+use raftlens_callgraph::{CallFlowOptions, FlowOptions, SourceGraph, SourceModel, flow_graph};
 use raftlens_graph::{DotOptions, DrawOptions, FlowGraph, Format, draw};
 
 /// Name of the target, and of the directory of seeds.

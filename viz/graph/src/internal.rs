@@ -1,24 +1,23 @@
 //! What `raftlens-viz` needs beyond the public API. It may change in any release.
 
-pub use crate::call_tree::names::ExpandError;
+pub use crate::call_tree::frames::{
+    CallTree, Element, Frame, FrameKind, TreeNode, no_frame_around,
+};
+pub use crate::call_tree::names::{CALLS, ExpandError, is_path_named, similar_names};
 pub use crate::collapse::CollapseOptions;
 pub use crate::compare::{ChangeKind, DiffChange, Difference, change_between, diff};
-#[cfg(feature = "source")]
-pub use crate::input::from_source::aliases::{find_data, find_functions};
-#[cfg(feature = "source")]
-pub use crate::input::from_source::call_flow::comments::SourceText;
-pub use crate::input::from_spans::sites::site_of;
-pub use crate::input::from_spans::{
-    ContextId, ContextTree, Edits, Limits, RootOperation, RootOperationSum, RunningTree, Scope,
-    SpanContexts, StepError, TreeChart, is_tail_sampled, root_operations,
+pub use crate::from_spans::sites::{site_of, unplaced};
+pub use crate::from_spans::{
+    ContextId, ContextTree, Edits, Limits, NameIndex, Operation, RecordedCall, RootOperation,
+    RootOperationSum, RunningTree, Scope, SpanContexts, StepError, TreeChart, is_frame,
+    is_tail_sampled, root_operations,
 };
-#[cfg(feature = "source")]
-pub use crate::input::from_spans::{NameIndex, Operation, is_frame};
+pub use crate::span_source::{Passage, Placement, Reader, SpanSite, Words};
 
-#[cfg(feature = "source")]
-pub mod recipe {
-    pub use crate::input::from_source::call_flow::recipe::{
-        Block, Change, Recipe, Snapshot, SnapshotChangeKind, blocks, line_of_error, line_of_key,
-        line_of_name, renamed, repaired,
-    };
+pub mod outline {
+    pub use crate::call_tree::outline::{Row, write};
+}
+
+pub mod select {
+    pub use crate::call_tree::select::{Frontier, Ranked, fill, largest};
 }

@@ -1,4 +1,4 @@
-//! Builds flow graphs from spans, DOT and Rust source, lays them out and renders them.
+//! Draws spans as a call-flow chart.
 //!
 //! [`FlowGraph::call_flow`] turns spans into a graph, and [`draw`] writes that as SVG or DOT. The crate
 //! `raftlens-record` supplies the spans of your own program.
@@ -22,9 +22,8 @@
 //! This crate is the part of `raftlens-viz` that compiles no analysis and no reader of trace files.
 //! Items hidden from these docs serve that crate and may change in any release.
 //!
-//! Modules follow the pipeline. `input` reads spans, source, DOT and Mermaid. `call_tree` selects and frames the
-//! calls of spans or source, which gives the chart that `graph` defines. `layout` assigns coordinates, and `output`
-//! renders it. `dot` reads and writes the DOT language.
+//! `from_spans` adds spans up by caller, and `call_tree` selects and frames the calls, also for `raftlens-callgraph`.
+//! `collapse` shrinks a chart that is no tree, and `compare` finds the changes between two.
 
 #![forbid(unsafe_code)]
 
@@ -32,9 +31,7 @@ mod call_tree;
 mod collapse;
 mod compare;
 mod flow_graph;
-#[cfg(feature = "source")]
-pub mod from_source;
-mod input;
+mod from_spans;
 #[doc(hidden)]
 pub mod internal;
 mod span_source;
@@ -43,8 +40,8 @@ mod stored_words;
 
 pub use {graphviz_rust, petgraph};
 
+pub use crate::from_spans::{FromTraceError, Options};
 pub use flow_graph::{FlowGraph, draw};
-pub use input::from_spans::{FromTraceError, Options};
 pub use raftlens_import::internal::from_dot::DotOptions;
 pub use raftlens_import::internal::parse::DotError;
 pub use raftlens_layout::internal::Direction;

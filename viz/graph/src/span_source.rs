@@ -12,9 +12,9 @@ pub use raftlens_render::internal::{
 
 /// The Rust source of a traced program, for [`FlowGraph::call_flow_with_source`](crate::FlowGraph::call_flow_with_source).
 ///
-/// With the feature `source`, it is made from a `from_source::SourceModel`. A clone shares that.
+/// It is made from a `from_source::SourceModel` of `raftlens-viz`. A clone shares that.
 #[derive(Clone)]
-pub struct SpanSource(pub(crate) Arc<dyn Words>);
+pub struct SpanSource(#[doc(hidden)] pub Arc<dyn Words>);
 
 impl fmt::Debug for SpanSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -23,7 +23,7 @@ impl fmt::Debug for SpanSource {
 }
 
 /// A source, or the stored words of one.
-pub(crate) trait Words: Send + Sync + RefUnwindSafe {
+pub trait Words: Send + Sync + RefUnwindSafe {
     /// Finds the place of each site.
     fn place(&self, sites: &[&SpanSite]) -> Vec<Placement>;
 
@@ -32,7 +32,7 @@ pub(crate) trait Words: Send + Sync + RefUnwindSafe {
 }
 
 /// Answers questions about the sites of one chart.
-pub(crate) trait Reader {
+pub trait Reader {
     /// Returns what lies between a span and its child.
     fn call(&self, caller: usize, callee: usize, passage: Passage<'_>) -> CallWords;
 
@@ -59,7 +59,7 @@ pub(crate) trait Reader {
 
 /// The recorded facts about the call path from a span to its child.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Passage<'a> {
+pub enum Passage<'a> {
     /// Nothing: the child lies within its parent, as a call does.
     Nested,
     /// It leads to another task, thread or time.
@@ -87,7 +87,7 @@ pub struct SpanSite {
 
 /// The place of a site in a source.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Placement {
+pub enum Placement {
     /// Its line has a span of its name.
     Found(Box<StepWords>),
     /// Its spans have no file or no line, and no code makes a span of their name.

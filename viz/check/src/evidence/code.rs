@@ -3,8 +3,8 @@
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::path::PathBuf;
 
-use raftlens_graph::from_source::SourceGraph;
-use raftlens_graph::internal::{find_data, find_functions};
+use raftlens_callgraph::SourceGraph;
+use raftlens_callgraph::internal::{find_data, find_functions};
 use raftlens_render::internal::{has_same_words, letters};
 use raftlens_source::internal::outline::Outlines;
 use raftlens_source::{Call, NameKind, Unresolved};

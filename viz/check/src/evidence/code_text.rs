@@ -3,7 +3,7 @@
 
 use std::collections::HashSet;
 
-use raftlens_graph::internal::SourceText;
+use raftlens_callgraph::internal::SourceText;
 use raftlens_render::internal::letters;
 
 use super::code::Code;

@@ -13,7 +13,7 @@ pub use run::Run;
 
 use std::path::PathBuf;
 
-use raftlens_graph::from_source::SourceModel;
+use raftlens_callgraph::SourceModel;
 
 use code::Code;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use raftlens_graph::from_source::SourceModel;
+use raftlens_callgraph::SourceModel;
 use raftlens_import::internal::from_dot::DotOptions;
 use raftlens_render::internal::Provenance;
 

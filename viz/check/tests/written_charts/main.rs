@@ -10,8 +10,8 @@ mod mermaid_parser;
 #[path = "../../../graph/tests/drawing/mutated.rs"]
 mod mutated;
 
+use raftlens_callgraph::{CallFlowOptions, SourceModel};
 use raftlens_check::internal::{ChartFile, Evidence};
-use raftlens_graph::from_source::{CallFlowOptions, SourceModel};
 use raftlens_graph::{DrawOptions, Format, draw};
 
 /// The number of mutations.
@@ -20,7 +20,7 @@ const ROUNDS: usize = 4_000;
 #[test]
 fn a_chart_of_source_saved_as_dot_passes_the_check() {
     let directory = tempfile::tempdir().unwrap();
-    let source = include_str!("../../../graph/src/input/from_source/call_flow/tests/bakery.txt");
+    let source = include_str!("../../../callgraph/src/call_flow/tests/bakery.txt");
     std::fs::write(directory.path().join("lib.rs"), source).unwrap();
     let model = SourceModel::read(&[directory.path().to_owned()]).unwrap();
 

@@ -14,27 +14,26 @@ use crate::FlowGraph;
 
 /// A call, or a block around some.
 #[derive(Clone, Debug)]
-pub(crate) enum Element {
+pub enum Element {
     Call(NodeId),
     Block(Frame, Vec<Element>),
 }
 
 /// What a block says about its calls.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Frame {
-    pub(crate) kind: FrameKind,
+pub struct Frame {
+    pub kind: FrameKind,
     /// Its name. Any further lines have its condition or its count.
-    pub(crate) title: String,
+    pub title: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum FrameKind {
+pub enum FrameKind {
     /// A branch, a loop, a guard or a spawned task: the calls run in this case.
     Case,
     /// The calls overlap.
     Concurrent,
     /// An author has grouped the calls.
-    #[cfg(feature = "source")]
     Group,
 }
 
@@ -50,9 +49,9 @@ impl Element {
 
 /// A node of the tree.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct TreeNode {
+pub struct TreeNode {
     /// Its callees.
-    pub(crate) body: Vec<Element>,
+    pub body: Vec<Element>,
     /// The service, type, module or group that may have a frame around it; otherwise empty.
     pub(crate) owner: Vec<String>,
     /// Whether it runs on another thread or task, and so leaves the frame of its caller's owner.
@@ -63,15 +62,15 @@ pub(crate) struct TreeNode {
 
 /// The calls of a chart.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct CallTree {
-    pub(crate) roots: Vec<Element>,
+pub struct CallTree {
+    pub roots: Vec<Element>,
     /// By the index of each node of the chart.
-    pub(crate) nodes: Vec<TreeNode>,
+    pub nodes: Vec<TreeNode>,
 }
 
 impl CallTree {
     /// Stores its frames in its chart. Returns, for each node, whether the nearest frame of an owner names its own.
-    pub(crate) fn add_frames(&self, graph: &mut FlowGraph) -> Vec<bool> {
+    pub fn add_frames(&self, graph: &mut FlowGraph) -> Vec<bool> {
         let mut nesting = Nesting::new(self, graph);
 
         // In pre-order, a caller has its frame before its callees need that.
@@ -102,7 +101,6 @@ impl CallTree {
             path.push(title);
             match kind {
                 Some(FrameKind::Case | FrameKind::Concurrent) => conditions.push(clusters.len()),
-                #[cfg(feature = "source")]
                 Some(FrameKind::Group) => graph.annotations.groups.push(path.clone()),
                 None => {}
             }
@@ -288,7 +286,7 @@ fn common_owner<'a>(tree: &'a CallTree, element: &Element) -> Option<(&'a [Strin
 }
 
 /// Returns the warning for an author who names the frame around a step that has none.
-pub(crate) fn no_frame_around(step: &str) -> String {
+pub fn no_frame_around(step: &str) -> String {
     format!(
         "no frame of a case is directly around {step:?}, so none is named; `groups` adds a frame"
     )

@@ -9,7 +9,7 @@ use thiserror::Error;
 pub(crate) const WILDCARDS: [char; 2] = ['*', '…'];
 
 /// Separates a caller from its callee.
-pub(crate) const CALLS: &str = " > ";
+pub const CALLS: &str = " > ";
 
 /// Whether a text matches a name in which `*` and `…` stand for anything, as they do in a chart.
 pub(crate) fn matches(name: &str, text: &str) -> bool {
@@ -27,7 +27,7 @@ pub(crate) fn matches(name: &str, text: &str) -> bool {
 }
 
 /// Whether a name means a path such as `module::Type::method`: all of it, or its last segments.
-pub(crate) fn is_path_named(path: &str, name: &str) -> bool {
+pub fn is_path_named(path: &str, name: &str) -> bool {
     let ends = path.match_indices("::").map(|(at, separator)| &path[at + separator.len()..]);
     matches(name, path) || ends.into_iter().any(|end| matches(name, end))
 }
@@ -43,7 +43,7 @@ pub struct ExpandError {
 }
 
 /// Returns up to five of `known` that are most similar to `name`, best first.
-pub(crate) fn similar_names<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Vec<String> {
+pub fn similar_names<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Vec<String> {
     let wanted = name.to_lowercase();
     let mut scored: Vec<(f64, &str)> = known
         .map(|candidate| {

@@ -6,18 +6,18 @@ use std::fmt::Write as _;
 const MAX_INDENT: usize = 60;
 
 /// What an outline says of one call.
-pub(crate) struct Row<Call> {
-    pub(crate) is_drawn: bool,
+pub struct Row<Call> {
+    pub is_drawn: bool,
     /// The columns before the indentation, with their padding.
-    pub(crate) figures: String,
+    pub figures: String,
     /// Its name, as the options take it, and any remarks. Without one, it has no line.
-    pub(crate) text: Option<String>,
+    pub text: Option<String>,
     /// The calls below it, each with the number of levels that it is indented by.
-    pub(crate) callees: Vec<(usize, Call)>,
+    pub callees: Vec<(usize, Call)>,
 }
 
 /// Writes the rows of some roots and of all below them, depth first.
-pub(crate) fn write<Call>(roots: Vec<Call>, mut row_of: impl FnMut(Call) -> Row<Call>) -> String {
+pub fn write<Call>(roots: Vec<Call>, mut row_of: impl FnMut(Call) -> Row<Call>) -> String {
     let mut outline = String::new();
     let mut open = Vec::from_iter(roots.into_iter().rev().map(|root| (0, root)));
     while let Some((depth, call)) = open.pop() {

@@ -13,21 +13,21 @@ pub use raftlens_render::internal::DEFAULT_MAX_NODES;
 const MAX_REFUSALS: usize = 16;
 
 /// The calls that may be drawn next. A higher tier comes first, then a higher score, and then the smaller call.
-pub(crate) struct Frontier<Tier, Call>(BinaryHeap<(Tier, u64, Reverse<Call>)>);
+pub struct Frontier<Tier, Call>(BinaryHeap<(Tier, u64, Reverse<Call>)>);
 
 impl<Tier: Ord, Call: Ord> Frontier<Tier, Call> {
-    pub(crate) fn new() -> Self {
+    pub fn new() -> Self {
         Frontier(BinaryHeap::new())
     }
 
     /// Offers a call. Its score must not be negative.
-    pub(crate) fn push(&mut self, tier: Tier, score: f64, call: Call) {
+    pub fn push(&mut self, tier: Tier, score: f64, call: Call) {
         // The bits of such floats are ordered like their values.
         self.0.push((tier, score.to_bits(), Reverse(call)));
     }
 
     /// Removes the best call, and returns it after its tier and its score.
-    pub(crate) fn pop(&mut self) -> Option<(Tier, f64, Call)> {
+    pub fn pop(&mut self) -> Option<(Tier, f64, Call)> {
         let (tier, score, Reverse(call)) = self.0.pop()?;
         Some((tier, f64::from_bits(score), call))
     }
@@ -35,16 +35,16 @@ impl<Tier: Ord, Call: Ord> Frontier<Tier, Call> {
 
 /// A ranked call.
 #[derive(Clone)]
-pub(crate) struct Ranked<Step> {
-    pub(crate) caller: Option<Step>,
-    pub(crate) callee: Step,
+pub struct Ranked<Step> {
+    pub caller: Option<Step>,
+    pub callee: Step,
 }
 
 /// Moves the calls that fit to the start of `order`, and returns their number. That is at least `counts.start()`.
 ///
 /// A bisection within `counts` finds the first call that does not fit. It is skipped with all below it, since a
 /// later one may still have room, as in a column that is short.
-pub(crate) fn fill<Call, Step: Ord>(
+pub fn fill<Call, Step: Ord>(
     order: &mut [Call],
     counts: RangeInclusive<usize>,
     ends: &dyn Fn(&Call) -> Ranked<Step>,
@@ -78,11 +78,7 @@ pub(crate) fn fill<Call, Step: Ord>(
 }
 
 /// Returns the largest count from `least` to `most` that fits, by bisection.
-pub(crate) fn largest(
-    mut least: usize,
-    mut most: usize,
-    fits: &dyn Fn(usize) -> bool,
-) -> Option<usize> {
+pub fn largest(mut least: usize, mut most: usize, fits: &dyn Fn(usize) -> bool) -> Option<usize> {
     if fits(most) {
         return Some(most);
     }
