@@ -52,7 +52,7 @@ bench: setup ## Run the benchmarks of BENCHMARKS.md
 	$(CARGO) bench --locked -p raftlens-tracer --features tokio --bench recorder
 	$(CARGO) run $(RELEASE) --manifest-path viz/chart/bench/Cargo.toml
 	$(CARGO) bench --locked -p raftlens-raft-rs --bench read_index --bench drop_in
-	$(BUILD) bench --locked -p raftlens-store --features sim --bench sim
+	$(BUILD) bench --locked -p raftlens-store-sim --bench sim
 	$(CARGO) bench --locked -p raftlens-graph --bench layout
 
 env: setup ## Print the variables with which Cargo links the prebuilt RocksDB: eval "$(make -s env)"

@@ -19,7 +19,7 @@ BUILD = $(ROCKSDB) && $(CARGO)
 # The two selections of the whole workspace. The first has the features of plain `cargo test`, and so
 # reuses all of its builds. The second builds the store again, and the crates above it.
 IN_MEMORY := --locked --workspace --exclude raftlens-store
-WITH_ROCKSDB := --locked --workspace --exclude raftlens-store-in-memory --features rocksdb,raftlens-store/sim
+WITH_ROCKSDB := --locked --workspace --exclude raftlens-store-in-memory --features rocksdb
 
 # The optimized tests. Without the wrapper, the unit tests of a crate would optimize a second copy of it.
 TESTED := --profile ci $(WITH_ROCKSDB)

@@ -16,11 +16,11 @@ test-others: setup
 	$(CARGO) test $(IN_MEMORY) $(addprefix --exclude ,$(DEFAULT_PACKAGES))
 
 # The tests that open an engine or start a store.
-STORE := --locked --features rocksdb,raftlens-store/sim -p raftlens -p raftlens-store
+STORE := --locked --features rocksdb -p raftlens -p raftlens-store
 test-rocksdb: setup
 	$(BUILD) test $(STORE) --lib -- engine:: peer_storage::tests::damage
 	$(BUILD) test $(STORE) --doc
-	$(BUILD) test $(WITH_ROCKSDB) --test stores --test traced --test tutorial --test files
+	$(BUILD) test $(WITH_ROCKSDB) --test stores --test linearizable --test traced --test tutorial --test files
 	$(BUILD) test $(WITH_ROCKSDB) --test on_disk -- --include-ignored
 	$(BUILD) test $(WITH_ROCKSDB) --test sim -- the_real_engine
 	$(BUILD) test $(WITH_ROCKSDB) --test demo -- basics:: injected_real::
@@ -55,7 +55,7 @@ test-go: test-cli
 # Type-checks `raftlens-core`, which has the prost codec.
 test-prost: setup
 	PROTOC=$${PROTOC:-$$(CARGO="$(CARGO)" sh .ci/protoc)} && export PROTOC && \
-		$(BUILD) check --profile ci --locked --manifest-path core/prost/Cargo.toml --features sim --all-targets
+		$(BUILD) check --profile ci --locked --manifest-path core/prost/Cargo.toml --all-targets
 
 # Type-checks the CLI with the features of `make demo`, and with the backends but not the forwarder.
 test-features: setup
@@ -101,8 +101,8 @@ mutants: setup
 # during splits, merges and moves. Then the simulator on fresh seeds, and the dearest long tests with all of theirs.
 soak: setup
 	RAFTLENS_SOAK_SECONDS=600 $(CARGO) test $(RELEASE) -p raftlens-record --features formats,recorder --test recording soak:: -- --nocapture
-	export RAFTLENS_SOAK_SECONDS=600; $(BUILD) test $(RELEASE) -p raftlens-store --features sim --test stores killed_at_random -- --ignored --nocapture
-	$(BUILD) test $(RELEASE) -p raftlens-store --features sim --test sim seeds::fresh -- --ignored
+	export RAFTLENS_SOAK_SECONDS=600; $(BUILD) test $(RELEASE) -p raftlens-store --test stores killed_at_random -- --ignored --nocapture
+	$(BUILD) test $(RELEASE) -p raftlens-store-sim --test sim seeds::fresh -- --ignored
 	export RAFTLENS_SOAK=1; $(TEST) --test cli -- --ignored every_output_shows_each_cause \
 		more_evidence_keeps_a_right_answer confidence_is_calibrated
 

@@ -105,7 +105,7 @@ impl Clock for ManualClock {
 
 /// A shared clock that implements `Debug`.
 #[derive(Clone)]
-pub(crate) struct ClockHandle(pub(crate) Arc<dyn Clock>);
+pub struct ClockHandle(pub Arc<dyn Clock>);
 
 impl fmt::Debug for ClockHandle {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

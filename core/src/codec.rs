@@ -104,10 +104,10 @@ macro_rules! message_types {
     ($($name:ident),*) => {
         /// All raft-rs message types, in the order of their numbers.
         #[cfg(any(test, feature = "sim"))]
-        pub(crate) const MESSAGE_TYPES: &[MessageType] = &[$(MessageType::$name),*];
+        pub const MESSAGE_TYPES: &[MessageType] = &[$(MessageType::$name),*];
 
         /// The name of a message type, such as `MsgHeartbeat`.
-        pub(crate) fn message_type_name(kind: MessageType) -> &'static str {
+        pub fn message_type_name(kind: MessageType) -> &'static str {
             match kind {
                 $(MessageType::$name => stringify!($name)),*
             }

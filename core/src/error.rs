@@ -163,12 +163,12 @@ pub(crate) mod reason {
         "this replica led when the read arrived, and does not any more";
     pub(crate) const BEING_SPLIT: &str = "the region is being split";
     pub(crate) const BEING_MERGED: &str = "the region is being merged";
-    pub(crate) const NEW_LEADER: &str = "the new leader has not committed an entry of its term yet";
+    pub const NEW_LEADER: &str = "the new leader has not committed an entry of its term yet";
     pub(crate) const REPLICA_LAGS: &str = "this replica lags too far behind";
-    pub(crate) const WAITS_FOR_SNAPSHOT: &str = "the replica waits for a snapshot";
+    pub const WAITS_FOR_SNAPSHOT: &str = "the replica waits for a snapshot";
     pub(crate) const WAITS_FOR_DATA: &str = "the replica still waits for its data";
-    pub(crate) const READ_POOL_FULL: &str = "the read pool is full";
-    pub(crate) const SAFE_TS_LAGS: &str = "the safe-ts is behind the read's timestamp";
+    pub const READ_POOL_FULL: &str = "the read pool is full";
+    pub const SAFE_TS_LAGS: &str = "the safe-ts is behind the read's timestamp";
 }
 
 impl Error {

@@ -65,7 +65,8 @@ impl ReadIdGen {
 
     /// Creates the generator of a simulated store, whose IDs ascend. `prefix` must be unique in the cluster.
     #[cfg(feature = "sim")]
-    pub(crate) fn counted(prefix: u64) -> Self {
+    #[doc(hidden)]
+    pub fn counted(prefix: u64) -> Self {
         ReadIdGen(IdSource::Counted { prefix, count: 0 })
     }
 

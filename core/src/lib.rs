@@ -33,8 +33,9 @@
 //! | use the leader lease on its own | [`Lease`] |
 //! | link spans across threads and stores | [`Propagator`] |
 //! | use a storage engine directly | [`engine`] |
-//! | check a history for linearizability | [`history`] |
-//! | run a cluster in deterministic simulation | `sim`, with the feature of that name |
+//!
+//! The crate `raftlens-store-sim` runs a cluster in deterministic simulation, and checks histories for
+//! linearizability.
 //!
 //! # The path of a read
 //!
@@ -67,6 +68,10 @@
     clippy::useless_conversion,
     reason = "the field types of raft-rs messages depend on its codec; see `codec`"
 )]
+#![cfg_attr(
+    not(feature = "sim"),
+    allow(unreachable_pub, reason = "only `internal` exports these items")
+)]
 
 /// Compiles and runs the example in the README.
 #[cfg(doctest)]
@@ -80,8 +85,10 @@ mod codec;
 mod config;
 pub mod engine;
 mod error;
-pub mod history;
 mod ids;
+#[cfg(feature = "sim")]
+#[doc(hidden)]
+pub mod internal;
 mod lease;
 mod local_reader;
 mod merged_region;
@@ -94,8 +101,6 @@ mod region;
 mod request;
 mod router;
 mod rules;
-#[cfg(feature = "sim")]
-pub mod sim;
 mod snapshot;
 mod store;
 mod trace;

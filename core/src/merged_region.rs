@@ -7,10 +7,10 @@ use crate::region::Region;
 
 /// A region that was merged into another, with what a lagging peer needs to catch up.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct MergedRegion {
+pub struct MergedRegion {
     /// The source region after its `PrepareMerge`.
     #[prost(message, required, tag = "1")]
-    pub(crate) source: Region,
+    pub source: Region,
     /// The index of the `PrepareMerge`.
     #[prost(uint64, tag = "2")]
     pub(crate) commit: u64,
@@ -24,10 +24,10 @@ pub(crate) struct MergedRegion {
 
 /// The state of a source region after its `PrepareMerge`.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct MergeState {
+pub struct MergeState {
     /// The target region at the time of the request.
     #[prost(message, required, tag = "1")]
-    pub(crate) target: Region,
+    pub target: Region,
     /// Every peer has the log from this index on.
     #[prost(uint64, tag = "2")]
     pub(crate) min_index: u64,

@@ -114,7 +114,8 @@ impl Pd {
     }
 
     /// Registers a starting store.
-    pub(crate) fn register_store(&self, store: StoreId) {
+    #[doc(hidden)]
+    pub fn register_store(&self, store: StoreId) {
         self.with(|table| table.stores.insert(store));
     }
 
@@ -180,7 +181,8 @@ impl Pd {
     }
 
     /// Runs `task` and sends any response through `router` (`pd_scheduler.schedule` in the charts).
-    pub(crate) fn schedule<S>(&self, task: PdTask, router: &Router<S>) {
+    #[doc(hidden)]
+    pub fn schedule<S>(&self, task: PdTask, router: &Router<S>) {
         match task {
             PdTask::RegionHeartbeat { region, leader, term } => self.with(|table| {
                 let is_old = |known: &RegionInfo| {

@@ -149,7 +149,8 @@ impl Region {
 
     /// Whether the two ranges are adjacent.
     #[cfg(feature = "sim")]
-    pub(crate) fn touches(&self, other: &Region) -> bool {
+    #[doc(hidden)]
+    pub fn touches(&self, other: &Region) -> bool {
         let ends_at = |one: &Region, other: &Region| {
             !one.end_key.is_empty() && one.end_key == other.start_key
         };

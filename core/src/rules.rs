@@ -2,7 +2,7 @@
 //!
 //! A running store has every rule enabled; without the feature `sim`, [`Rules`] cannot represent
 //! anything else. Only the simulator disables a rule, to show that the rule is needed.
-//! `tests/sim/rules` has a scripted scenario for each, and `tests/sim/mutants.rs` also searches for
+//! `sim/tests/sim/rules` has a scripted scenario for each, and `mutants.rs` beside it also searches for
 //! the failure with random seeds.
 
 /// Calls a method of `$owner` that adds a deliberate bug, if a simulation has disabled `$rule`.
@@ -267,7 +267,8 @@ impl Rules {
     /// Whether `rule` is enabled.
     #[cfg(feature = "sim")]
     #[inline]
-    pub(crate) fn holds(self, rule: Rule) -> bool {
+    #[doc(hidden)]
+    pub fn holds(self, rule: Rule) -> bool {
         self.off & (1 << rule as u64) == 0
     }
 

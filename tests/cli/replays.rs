@@ -154,7 +154,7 @@ fn each_option_in_the_manual_is_accepted() {
 
     assert!(options.len() > 15, "{options:?}");
     for option in options {
-        raftlens_core::sim::script::play(&format!("world {option}\nelect n1"), &[]).expect(option);
+        raftlens_store_sim::script::play(&format!("world {option}\nelect n1"), &[]).expect(option);
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use raftlens_analysis::internal::show::JaegerExport;
-use raftlens_core::sim::CallRecord;
+use raftlens_store_sim::CallRecord;
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Place, Population, Retain, WaitState};
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, draw};

@@ -6,8 +6,8 @@ use std::process::Command;
 
 use raftlens_analysis::internal::show::JaegerExport;
 use raftlens_core::ReadMode;
-use raftlens_core::sim::AskRead;
 use raftlens_model::internal::duration::parse_duration;
+use raftlens_store_sim::AskRead;
 use raftlens_tracer::analysis::{Analysis, Options, Retain};
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::{Status, TraceSet, Value};

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use raftlens_analysis::internal::show::{Incident, JaegerExport};
-use raftlens_core::sim::script::play_with;
-use raftlens_core::sim::{
+use raftlens_core::{ReadMode, Tracer};
+use raftlens_store_sim::script::play_with;
+use raftlens_store_sim::{
     AskRead, Asked, CallRecord, NodeEvent, OpId, OpResult, ReadQuorum, Watch,
 };
-use raftlens_core::{ReadMode, Tracer};
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Population, Retain};
 use raftlens_tracer::model::{TraceId, TraceSet, Value};
 use raftlens_tracer::simulated::Recorder;

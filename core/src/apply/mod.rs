@@ -41,17 +41,17 @@ pub(crate) use self::split::split_region;
 
 /// A unit of work for one region's apply worker.
 #[derive(Debug)]
-pub(crate) struct ApplyTask {
-    pub(crate) region_id: RegionId,
-    pub(crate) peer_id: PeerId,
-    pub(crate) work: ApplyWork,
+pub struct ApplyTask {
+    pub region_id: RegionId,
+    pub peer_id: PeerId,
+    pub work: ApplyWork,
     /// Enabled safety rules.
-    pub(crate) rules: Rules,
+    pub rules: Rules,
 }
 
 /// The kinds of apply task.
 #[derive(Debug)]
-pub(crate) enum ApplyWork {
+pub enum ApplyWork {
     /// Committed entries, in order.
     Entries(Vec<Entry>),
     /// First step of a snapshot installation: delete the range.
@@ -64,7 +64,7 @@ pub(crate) enum ApplyWork {
 
 /// The parameters for cleaning up a destroyed peer.
 #[derive(Debug)]
-pub(crate) struct DestroyTask {
+pub struct DestroyTask {
     /// Why the peer was destroyed.
     pub(crate) end: TombstoneReason,
     /// The `conf_ver` in which a member reported the removal.
@@ -86,7 +86,7 @@ impl DestroyTask {
 impl ApplyTask {
     /// The entries to apply; empty for other tasks.
     #[cfg(feature = "sim")]
-    pub(crate) fn entries(&self) -> &[Entry] {
+    pub fn entries(&self) -> &[Entry] {
         match &self.work {
             ApplyWork::Entries(entries) => entries,
             ApplyWork::CleanRange | ApplyWork::Ingest | ApplyWork::Destroy(_) => &[],
@@ -96,27 +96,27 @@ impl ApplyTask {
 
 /// The result of applying one entry.
 #[derive(Debug)]
-pub(crate) struct Applied {
-    pub(crate) index: u64,
-    pub(crate) term: u64,
-    pub(crate) result: Result<(), Error>,
+pub struct Applied {
+    pub index: u64,
+    pub term: u64,
+    pub result: Result<(), Error>,
 }
 
 /// The result of an apply task.
 #[derive(Debug)]
-pub(crate) struct ApplyRes {
-    pub(crate) applied_index: u64,
+pub struct ApplyRes {
+    pub applied_index: u64,
     pub(crate) applied_term: u64,
-    pub(crate) results: Vec<Applied>,
+    pub results: Vec<Applied>,
     /// Changes to the region, in log order.
-    pub(crate) changes: Vec<RegionChange>,
+    pub changes: Vec<RegionChange>,
     /// When the task ran, for the spans of its writes. The apply worker sets it.
-    pub(crate) applying: Option<Range<Instant>>,
+    pub applying: Option<Range<Instant>>,
 }
 
 /// The effect of an admin command, which the peer must follow.
 #[derive(Debug)]
-pub(crate) enum RegionChange {
+pub enum RegionChange {
     /// The region metadata changed: a flashback started or ended.
     Region(Arc<Region>),
     /// The region was split into `derived`, which keeps its ID, and `created`.
@@ -140,7 +140,7 @@ pub(crate) enum RegionChange {
 impl RegionChange {
     /// The label for counters.
     #[cfg(feature = "sim")]
-    pub(crate) fn as_str(&self) -> &'static str {
+    pub fn as_str(&self) -> &'static str {
         match self {
             RegionChange::Region(_) => "flashback",
             RegionChange::Split { .. } => "split",
@@ -179,7 +179,7 @@ impl ApplyContext {
 
 /// Runs a task. Returns `None` if the peer needs no result. The write is not synced: after a crash
 /// the entries are replayed from the log, which is.
-pub(crate) fn apply<E: Engine>(engine: &E, task: ApplyTask) -> Result<Option<ApplyRes>, Error> {
+pub fn apply<E: Engine>(engine: &E, task: ApplyTask) -> Result<Option<ApplyRes>, Error> {
     let ApplyTask { region_id, peer_id, work, rules } = task;
     match work {
         ApplyWork::Entries(entries) => apply_entries(engine, region_id, peer_id, &entries, rules),

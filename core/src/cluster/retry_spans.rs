@@ -18,11 +18,7 @@ use crate::trace::spans::stage_span;
 
 /// Starts the span of a read that reaches no store, because that is down or unknown.
 #[cold]
-pub(crate) fn unsent_read_span(
-    store: Option<StoreId>,
-    region: Option<RegionId>,
-    from: ReadFrom,
-) -> Span {
+pub fn unsent_read_span(store: Option<StoreId>, region: Option<RegionId>, from: ReadFrom) -> Span {
     // The analysis tells the kinds of read apart by why they are no lease reads.
     let reject = match from {
         ReadFrom::Leader => None,

@@ -103,11 +103,15 @@ impl Drop for TrackVer {
 /// The state of one region that a local read needs: region, term and lease.
 #[derive(Clone, Debug)]
 pub struct ReadDelegate {
-    pub(crate) region: Arc<Region>,
+    #[doc(hidden)]
+    pub region: Arc<Region>,
     pub(crate) peer_id: PeerId,
-    pub(crate) term: u64,
-    pub(crate) applied_term: u64,
-    pub(crate) leader_lease: Option<RemoteLease>,
+    #[doc(hidden)]
+    pub term: u64,
+    #[doc(hidden)]
+    pub applied_term: u64,
+    #[doc(hidden)]
+    pub leader_lease: Option<RemoteLease>,
     /// Set while a leader transfer makes the lease suspect. Only selects the reject reason.
     pub(crate) suspect: bool,
     /// Time of the last update. An older cached snapshot is invalid for this region (rule S2).
@@ -252,7 +256,7 @@ pub(crate) enum OrphanEvidence {
 
 /// Store-wide state shared by peers and readers, mainly the source delegates.
 #[derive(Clone, Default)]
-pub(crate) struct StoreMeta {
+pub struct StoreMeta {
     delegates: Arc<Mutex<BTreeMap<RegionId, ReadDelegate>>>,
     /// Number of rejected snapshot chunks, by reason.
     piece_faults: Arc<Mutex<BTreeMap<&'static str, u64>>>,
@@ -271,13 +275,13 @@ impl StoreMeta {
     }
 
     /// Clones a region's delegate for a reader.
-    pub(crate) fn delegate(&self, region: RegionId) -> Option<ReadDelegate> {
+    pub fn delegate(&self, region: RegionId) -> Option<ReadDelegate> {
         self.lock().get(&region).cloned()
     }
 
     /// Calls `read` on a region's delegate without cloning it.
     #[cfg(feature = "sim")]
-    pub(crate) fn with_delegate<R>(
+    pub fn with_delegate<R>(
         &self,
         region: RegionId,
         read: impl FnOnce(&ReadDelegate) -> Option<R>,
@@ -364,7 +368,7 @@ impl StoreMeta {
 
     /// Number of rejected snapshot chunks, by reason.
     #[cfg(feature = "sim")]
-    pub(crate) fn piece_faults(&self) -> BTreeMap<&'static str, u64> {
+    pub fn piece_faults(&self) -> BTreeMap<&'static str, u64> {
         self.piece_faults.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 

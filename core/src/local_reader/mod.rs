@@ -38,17 +38,17 @@ use crate::trace::spans::{enter_function, record, round_span};
 
 /// State shared by all local readers of a store.
 #[derive(Clone)]
-pub(crate) struct ReadContext {
-    pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) config: Arc<Config>,
-    pub(crate) meta: StoreMeta,
-    pub(crate) rejects: Arc<RejectCounters>,
+pub struct ReadContext {
+    pub clock: Arc<dyn Clock>,
+    pub config: Arc<Config>,
+    pub meta: StoreMeta,
+    pub rejects: Arc<RejectCounters>,
     /// Enabled safety rules: all of them, except in a simulation.
-    pub(crate) rules: Rules,
+    pub rules: Rules,
 }
 
 /// Serves reads on the caller's thread. Each thread should have its own clone.
-pub(crate) struct LocalReader<E: Engine> {
+pub struct LocalReader<E: Engine> {
     store_id: StoreId,
     engine: E,
     clock: Arc<dyn Clock>,
@@ -81,19 +81,19 @@ impl<E: Engine> Clone for LocalReader<E> {
 }
 
 /// A read as submitted by its caller.
-pub(crate) struct LocalRead<'a, S> {
-    pub(crate) request: &'a RaftCmdRequest,
+pub struct LocalRead<'a, S> {
+    pub request: &'a RaftCmdRequest,
     /// The batch that the read belongs to. Reads of a batch share a snapshot.
-    pub(crate) read_id: Option<&'a ThreadReadId>,
+    pub read_id: Option<&'a ThreadReadId>,
     /// Receives the response.
-    pub(crate) slot: &'a mut ResponseSlot<S>,
-    pub(crate) callback: Callback<S>,
+    pub slot: &'a mut ResponseSlot<S>,
+    pub callback: Callback<S>,
     /// Timeout, measured from now.
-    pub(crate) deadline: Option<Duration>,
+    pub deadline: Option<Duration>,
 }
 
 /// The result of validating a read.
-pub(crate) struct Checked {
+pub struct Checked {
     found: Result<Arc<ReadDelegate>, NotHere>,
     /// The lease was checked before the snapshot. True only with rule S1 disabled.
     lease_was_valid: bool,
@@ -110,7 +110,7 @@ struct SnapshotInLease<S> {
 
 /// Why the local reader did not serve a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct LocalRejection {
+pub struct LocalRejection {
     pub(crate) reason: RejectReason,
     /// Time lost on a snapshot that the lease did not cover.
     pub(crate) snapshot: Duration,
@@ -135,7 +135,7 @@ impl NotHere {
 }
 
 impl<E: Engine> LocalReader<E> {
-    pub(crate) fn new(
+    pub fn new(
         store_id: StoreId,
         engine: E,
         shared: ReadContext,
@@ -176,7 +176,7 @@ impl<E: Engine> LocalReader<E> {
     }
 
     /// First half of a read: validates it against the current delegate.
-    pub(crate) fn check(&self, request: &RaftCmdRequest) -> Checked {
+    pub fn check(&self, request: &RaftCmdRequest) -> Checked {
         let found = self.pre_propose_raft_command(request);
         let lease_was_valid = fail_point!(self, S1, check_lease_early, &found).unwrap_or(false);
         Checked { found, lease_was_valid }
@@ -184,7 +184,7 @@ impl<E: Engine> LocalReader<E> {
 
     /// Second half of a read. The region may change arbitrarily between the two halves; the lease
     /// alone decides whether the validation still holds (rules S1, M4, L10).
-    pub(crate) fn answer(
+    pub fn answer(
         &self,
         checked: Checked,
         mut read: LocalRead<'_, E::Snapshot>,

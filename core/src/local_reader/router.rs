@@ -23,7 +23,7 @@ pub(crate) trait LocalReadRouter<E: Engine> {
 }
 
 /// The request router of one store. Each reading thread has a clone.
-pub(crate) struct ServerRaftStoreRouter<E: Engine> {
+pub struct ServerRaftStoreRouter<E: Engine> {
     local_reader: LocalReader<E>,
     router: RaftRouter<E::Snapshot>,
     context: ReadContext,
@@ -47,7 +47,7 @@ impl<E: Engine> LocalReadRouter<E> for ServerRaftStoreRouter<E> {
 }
 
 impl<E: Engine> ServerRaftStoreRouter<E> {
-    pub(crate) fn new(
+    pub fn new(
         local_reader: LocalReader<E>,
         router: RaftRouter<E::Snapshot>,
         context: ReadContext,
@@ -94,7 +94,7 @@ impl<E: Engine> ServerRaftStoreRouter<E> {
         &self.context.rejects
     }
 
-    pub(crate) fn reader(&self) -> &LocalReader<E> {
+    pub fn reader(&self) -> &LocalReader<E> {
         &self.local_reader
     }
 }

@@ -44,11 +44,11 @@ pub(crate) struct PeerCreation {
 
 /// Side effects that the driver executes for its peers.
 #[derive(Debug, Default)]
-pub(crate) struct Effects {
+pub struct Effects {
     /// Messages that may be sent before `writes` are persisted.
     pub(crate) messages: Vec<RaftMessage>,
     /// Writes to persist before [`crate::peer::Peer::on_persisted`] is called.
-    pub(crate) writes: WriteBatch,
+    pub writes: WriteBatch,
     /// Whether `writes` need an fsync, or may become durable with a later one.
     pub(crate) must_sync: bool,
     /// Committed entries to apply, in order.
@@ -65,7 +65,7 @@ pub(crate) struct Effects {
     pub(crate) fault: Option<Error>,
     /// Branches taken in split, merge and membership code, for the simulator's coverage checks.
     #[cfg(feature = "sim")]
-    pub(crate) decided: Vec<(RegionId, &'static str)>,
+    pub decided: Vec<(RegionId, &'static str)>,
 }
 
 impl Effects {
@@ -81,48 +81,48 @@ impl Effects {
 
 /// The environment of a store's peers during one poll round.
 #[derive(Debug)]
-pub(crate) struct PollContext<E: Engine> {
-    pub(crate) store_id: StoreId,
-    pub(crate) config: Arc<Config>,
+pub struct PollContext<E: Engine> {
+    pub store_id: StoreId,
+    pub config: Arc<Config>,
     /// Attached to every outgoing message.
-    pub(crate) cluster: ClusterTag,
+    pub cluster: ClusterTag,
     /// Whether the disk has free space.
-    pub(crate) disk_space: DiskSpace,
+    pub disk_space: DiskSpace,
     /// Counters of rejected messages.
-    pub(crate) refused: Arc<RefusedMessages>,
-    pub(crate) engine: E,
-    pub(crate) clock: ClockHandle,
+    pub refused: Arc<RefusedMessages>,
+    pub engine: E,
+    pub clock: ClockHandle,
     /// Start of this poll round, used as the send time of all its proposals (rule L1).
-    pub(crate) now: Instant,
-    pub(crate) ids: ReadIdGen,
-    pub(crate) meta: StoreMeta,
+    pub now: Instant,
+    pub ids: ReadIdGen,
+    pub meta: StoreMeta,
     /// The cluster's regions and stores, used to reject invalid admin commands.
-    pub(crate) pd: Pd,
-    pub(crate) tracer: Tracer,
+    pub pd: Pd,
+    pub tracer: Tracer,
     /// Recent slow activity of this store's Raft threads.
-    pub(crate) log: ThreadLog,
-    pub(crate) watchdog: Watchdog,
+    pub log: ThreadLog,
+    pub watchdog: Watchdog,
     /// The meter of the thread that has this context.
-    pub(crate) meter: ThreadMeter,
+    pub meter: ThreadMeter,
     /// In a round of a real thread, when its last work ended. No simulated time passes between work.
-    pub(crate) between_work_since: Option<Instant>,
+    pub between_work_since: Option<Instant>,
     /// A restarted store grants no vote before this time: a lease may rely on it (rule L15).
-    pub(crate) votes_from: Instant,
+    pub votes_from: Instant,
     /// Enabled safety rules: all of them, except in a simulation.
-    pub(crate) rules: Rules,
+    pub rules: Rules,
     /// Source of the seeds of peers that are created later.
-    pub(crate) seeds: SmallRng,
-    pub(crate) effects: Effects,
+    pub seeds: SmallRng,
+    pub effects: Effects,
 }
 
 impl<E: Engine> PollContext<E> {
     /// Reads the clock.
-    pub(crate) fn monotonic_raw_now(&self) -> Instant {
+    pub fn monotonic_raw_now(&self) -> Instant {
         self.clock.0.monotonic_raw_now()
     }
 
     /// Notes that this Raft thread runs. Its messages wait since `waiting_since`.
-    pub(crate) fn note_running(&mut self, waiting_since: Option<Instant>) {
+    pub fn note_running(&mut self, waiting_since: Option<Instant>) {
         let (now, lap) = self.meter.lap_now(|| self.clock.0.monotonic_raw_now());
         self.watchdog.on_running(waiting_since, lap, now);
     }
@@ -142,14 +142,14 @@ impl<E: Engine> PollContext<E> {
     }
 
     /// Notes that this Raft thread begins some work, and returns the time.
-    pub(crate) fn begin_work(&mut self, work: Work) -> Instant {
+    pub fn begin_work(&mut self, work: Work) -> Instant {
         let (now, lap) = self.lap(Work::Round, self.between_work_since);
         self.watchdog.begin(work.into(), lap, now);
         now
     }
 
     /// Notes the end of the work that began at `since`.
-    pub(crate) fn end_work(&mut self, work: Work, since: Instant) {
+    pub fn end_work(&mut self, work: Work, since: Instant) {
         let (now, lap) = self.lap(work, Some(since));
         self.watchdog.end(work.into(), since, lap, now);
         if self.between_work_since.is_some() {
@@ -170,7 +170,7 @@ impl<E: Engine> PollContext<E> {
     }
 
     /// The seed for a new peer's election timeouts.
-    pub(crate) fn next_seed(&mut self) -> u64 {
+    pub fn next_seed(&mut self) -> u64 {
         self.seeds.random()
     }
 

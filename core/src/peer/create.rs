@@ -16,7 +16,7 @@ use crate::rules::Rule;
 ///
 /// # Errors
 /// Fails with a description if the persisted state is corrupt.
-pub(crate) fn load_peer<E: Engine>(
+pub fn load_peer<E: Engine>(
     ctx: &PollContext<E>,
     state: &RegionState,
     seed: u64,

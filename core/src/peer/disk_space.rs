@@ -13,11 +13,11 @@ use crate::error::Error;
 
 /// A store's low-disk-space flag, shared by its clones.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct DiskSpace(Arc<AtomicBool>);
+pub struct DiskSpace(Arc<AtomicBool>);
 
 impl DiskSpace {
     /// Samples the free space.
-    pub(crate) fn sample(&self, engine: &impl Engine, reserve_bytes: u64) {
+    pub fn sample(&self, engine: &impl Engine, reserve_bytes: u64) {
         let is_low = reserve_bytes > 0 && !engine.has_room(reserve_bytes);
         if self.0.swap(is_low, Ordering::Relaxed) != is_low {
             tracing::warn!(is_low, reserve_bytes, "free disk space crossed the reserve");

@@ -125,7 +125,7 @@ impl<E: Engine> Peer<E> {
     }
 
     /// Whether this peer may campaign before its election timeout.
-    pub(crate) fn may_campaign(&self, ctx: &PollContext<E>) -> bool {
+    pub fn may_campaign(&self, ctx: &PollContext<E>) -> bool {
         let raft = &self.raft_group.raft;
 
         // raft-rs would elect a learner, and let it confirm reads alone if there is one voter (rule
@@ -146,7 +146,7 @@ impl<E: Engine> Peer<E> {
 
     /// Whether this peer would now vote for a candidate with a complete log, outside a transfer.
     #[cfg(feature = "sim")]
-    pub(crate) fn would_grant_vote(&self, ctx: &PollContext<E>) -> bool {
+    pub fn would_grant_vote(&self, ctx: &PollContext<E>) -> bool {
         // The condition under which `Raft::step` ignores a vote request.
         let raft = &self.raft_group.raft;
         let remembers_leader = raft.check_quorum

@@ -19,10 +19,10 @@ use crate::trace::spans::{continued_span, function_spans_enabled, round_span};
 use crate::trace::thread_log::WaitParts;
 
 /// The driver's state for one region.
-pub(crate) struct PeerFsm<E: Engine> {
-    pub(crate) peer: Peer<E>,
+pub struct PeerFsm<E: Engine> {
+    pub peer: Peer<E>,
     /// Messages have arrived since the last Ready was collected.
-    pub(crate) has_ready: bool,
+    pub has_ready: bool,
 }
 
 /// A peer paired with its context for one poll round.

@@ -29,7 +29,7 @@ use crate::router::message::{Payload, RaftMessage, SleepPoint};
 
 /// The hibernation state of a peer.
 #[derive(Debug, Default)]
-pub(crate) struct Hibernation {
+pub struct Hibernation {
     is_asleep: bool,
     /// Ticks since the region was last used.
     idle_ticks: usize,
@@ -57,7 +57,7 @@ pub(crate) enum WokenBy {
 }
 
 impl Hibernation {
-    pub(crate) fn is_asleep(&self) -> bool {
+    pub fn is_asleep(&self) -> bool {
         self.is_asleep
     }
 }

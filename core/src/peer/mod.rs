@@ -36,7 +36,8 @@ use raft::{RawNode, StateRole};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
-pub(crate) use self::fsm::{PeerFsm, PeerFsmDelegate};
+pub use self::fsm::PeerFsm;
+pub(crate) use self::fsm::PeerFsmDelegate;
 pub(crate) use self::hibernate::Hibernation;
 pub(crate) use self::read::forwarded_reads::ForwardedReads;
 pub(crate) use self::read::inspect::can_amend_read;
@@ -44,9 +45,13 @@ pub(crate) use self::region_change::merge::Merging;
 pub(crate) use self::region_change::orphan::may_replace_orphan;
 pub(crate) use self::region_change::snapshot::{Installing, Snapshots};
 pub(crate) use self::region_change::stale_peer::{is_for_successor, respond_from_tombstone};
-pub(crate) use self::round::{
-    EffectSink, Polled, ReplacePeer, Resident, Round, create_peers_on_messages, handle_messages,
-};
+pub use self::round::EffectSink;
+pub use self::round::Polled;
+pub use self::round::ReplacePeer;
+pub use self::round::Resident;
+pub use self::round::Round;
+pub use self::round::create_peers_on_messages;
+pub use self::round::handle_messages;
 use crate::clock::Instant;
 use crate::config::{Config, Consistency};
 use crate::engine::Engine;
@@ -109,7 +114,7 @@ pub(crate) enum ProposalKind {
 
 /// A lease read that waits until everything committed at its arrival is applied (rule X1).
 #[derive(Debug)]
-pub(crate) struct LaggingRead<S> {
+pub struct LaggingRead<S> {
     pub(crate) index: u64,
     pub(crate) since: Instant,
     pub(crate) mailbox_wait: std::time::Duration,
@@ -214,16 +219,16 @@ impl MessageTraces {
 }
 
 /// One replica of a region.
-pub(crate) struct Peer<E: Engine> {
-    pub(crate) meta: PeerMeta,
-    pub(crate) raft_group: RawNode<PeerStorage<E>>,
-    pub(crate) leader_lease: Lease,
+pub struct Peer<E: Engine> {
+    pub meta: PeerMeta,
+    pub raft_group: RawNode<PeerStorage<E>>,
+    pub leader_lease: Lease,
     /// Reads wait here until their read index is confirmed, and the peer can serve it.
-    pub(crate) pending_reads: ReadIndexQueue<E::Snapshot>,
+    pub pending_reads: ReadIndexQueue<E::Snapshot>,
     /// Pending proposals, in log order.
     pub(crate) proposals: VecDeque<Proposal<E::Snapshot>>,
     /// Lease reads wait here until the commit index is applied. They are in index order.
-    pub(crate) lagging_reads: VecDeque<LaggingRead<E::Snapshot>>,
+    pub lagging_reads: VecDeque<LaggingRead<E::Snapshot>>,
     /// The confirmed read at the head of the queue that was last found blocked.
     pub(crate) head_of_line: Option<HeadOfLine>,
     pub(crate) progress: Arc<ReadProgress>,
@@ -233,11 +238,11 @@ pub(crate) struct Peer<E: Engine> {
     /// Index of the last entry passed to the apply worker.
     pub(crate) last_applying_index: u64,
     /// The index of the last split that is known to be committed (rule M1).
-    pub(crate) last_committed_split_index: u64,
+    pub last_committed_split_index: u64,
     /// Merge state, as source and as target.
-    pub(crate) merging: Merging,
+    pub merging: Merging,
     /// State of incoming snapshots.
-    pub(crate) snapshots: Snapshots,
+    pub snapshots: Snapshots,
     /// The peer was removed or merged. The driver drops it after this round.
     pub(crate) is_gone: bool,
     pub(crate) election_waits: ElectionWaits,
@@ -254,8 +259,8 @@ pub(crate) struct Peer<E: Engine> {
     /// Read contexts that the leader answered from its lease (rule P13).
     pub(crate) lease_responses: Vec<Vec<u8>>,
     /// ReadIndex requests of other peers (gap H5).
-    pub(crate) forwarded_reads: ForwardedReads,
-    pub(crate) hibernation: Hibernation,
+    pub forwarded_reads: ForwardedReads,
+    pub hibernation: Hibernation,
     facts: GroupFacts,
     lease_traces: LeaseTraces,
     /// The peer is waiting for its data and serves no reads (rule P12).
@@ -351,11 +356,11 @@ impl<E: Engine> Peer<E> {
         })
     }
 
-    pub(crate) fn storage(&self) -> &PeerStorage<E> {
+    pub fn storage(&self) -> &PeerStorage<E> {
         self.raft_group.store()
     }
 
-    pub(crate) fn region(&self) -> &Arc<Region> {
+    pub fn region(&self) -> &Arc<Region> {
         self.storage().region()
     }
 
@@ -363,11 +368,11 @@ impl<E: Engine> Peer<E> {
         self.region().region_id()
     }
 
-    pub(crate) fn is_leader(&self) -> bool {
+    pub fn is_leader(&self) -> bool {
         self.raft_group.raft.state == StateRole::Leader
     }
 
-    pub(crate) fn term(&self) -> u64 {
+    pub fn term(&self) -> u64 {
         self.raft_group.raft.term
     }
 
@@ -407,7 +412,7 @@ impl<E: Engine> Peer<E> {
 
     /// Overrides the election timeout until the role or term changes, clamped to the valid range.
     #[cfg(feature = "sim")]
-    pub(crate) fn set_election_timeout(&mut self, config: &Config, ticks: usize) {
+    pub fn set_election_timeout(&mut self, config: &Config, ticks: usize) {
         let drawn = election_timeouts(config, self.rules);
         let ticks = ticks.clamp(drawn.start, drawn.end - 1);
         self.election_timeout_ticks = ticks;
@@ -454,7 +459,7 @@ impl<E: Engine> Peer<E> {
     }
 
     /// Fails all pending requests when the store stops.
-    pub(crate) fn stop(&mut self) {
+    pub fn stop(&mut self) {
         let region = self.region_id();
         self.fail_all(|| Error::Stopped(region), || Error::Stopped(region));
         self.leader_lease.expire();

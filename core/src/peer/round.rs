@@ -29,14 +29,14 @@ use crate::router::message::{CasualMessage, PeerMsg, RaftMessage};
 const READIES_MAX: usize = 4;
 
 /// The regions of a round, including those destroyed during it.
-pub(crate) trait Polled<E: Engine> {
+pub trait Polled<E: Engine> {
     /// Visits each region with a flag that tells whether its last Ready is being persisted.
     fn each(&mut self, visit: &mut dyn FnMut(&mut PeerFsm<E>, &mut bool));
 }
 
 /// The peer that a store currently runs for a region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Resident {
+pub enum Resident {
     /// None.
     Absent,
     /// An uninitialized peer, created by a message and waiting for its first snapshot.
@@ -51,10 +51,10 @@ pub(crate) enum Resident {
 }
 
 /// Given the current peer of a region, returns its replacement, or `None` to keep it.
-pub(crate) type ReplacePeer<'a, E> = dyn FnMut(Resident) -> Result<Option<PeerFsm<E>>, Error> + 'a;
+pub type ReplacePeer<'a, E> = dyn FnMut(Resident) -> Result<Option<PeerFsm<E>>, Error> + 'a;
 
 /// The destinations of a round's effects: a store's queues and threads, or their simulation.
-pub(crate) trait EffectSink<E: Engine> {
+pub trait EffectSink<E: Engine> {
     /// Sends messages to other stores.
     fn send(&mut self, messages: Vec<RaftMessage>);
     /// Schedules an apply task.
@@ -76,7 +76,7 @@ pub(crate) trait EffectSink<E: Engine> {
 
 /// The progress of a round.
 #[derive(Debug, Default)]
-pub(crate) struct Round {
+pub struct Round {
     next: RoundStep,
     readies: usize,
     /// Whether any region had a Ready in this iteration.
@@ -97,7 +97,7 @@ enum RoundStep {
 impl Round {
     /// Runs until the next write, or returns `None` when the round is over. The caller writes
     /// `ctx.effects.writes` with the returned durability, clears them, and calls again.
-    pub(crate) fn resume<E: Engine>(
+    pub fn resume<E: Engine>(
         &mut self,
         ctx: &mut PollContext<E>,
         store: &mut (impl Polled<E> + EffectSink<E>),
@@ -140,7 +140,7 @@ impl Round {
 }
 
 /// Handles the queued messages of one region.
-pub(crate) fn handle_messages<E: Engine>(
+pub fn handle_messages<E: Engine>(
     ctx: &mut PollContext<E>,
     mailbox: &Mailbox<E::Snapshot>,
     fsm: &mut PeerFsm<E>,
@@ -152,7 +152,7 @@ pub(crate) fn handle_messages<E: Engine>(
 
 /// Handles messages for regions without a peer here, creating peers where needed. Runs before a
 /// round.
-pub(crate) fn create_peers_on_messages<E: Engine>(
+pub fn create_peers_on_messages<E: Engine>(
     ctx: &mut PollContext<E>,
     messages: impl IntoIterator<Item = Box<RaftMessage>>,
     sink: &mut impl EffectSink<E>,

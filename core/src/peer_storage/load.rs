@@ -69,7 +69,7 @@ pub enum StorageLoadError {
 }
 
 /// All region states on this store, including tombstones, ordered by ID.
-pub(crate) fn load_regions(engine: &impl Engine) -> Result<Vec<RegionState>, StorageLoadError> {
+pub fn load_regions(engine: &impl Engine) -> Result<Vec<RegionState>, StorageLoadError> {
     let (from, to) = keys::ALL_REGION_STATES;
     let mut regions = Vec::new();
     let mut failed = None;
@@ -85,12 +85,12 @@ pub(crate) fn load_regions(engine: &impl Engine) -> Result<Vec<RegionState>, Sto
 }
 
 /// The current state of a region, which must exist on this store.
-pub(crate) fn load_region(engine: &impl Engine, region: RegionId) -> Result<RegionState, Error> {
+pub fn load_region(engine: &impl Engine, region: RegionId) -> Result<RegionState, Error> {
     load_region_state(engine, region)?.ok_or(Error::RegionNotFound(region))
 }
 
 /// The state or tombstone of a region on this store.
-pub(crate) fn load_region_state(
+pub fn load_region_state(
     engine: &impl Engine,
     region: RegionId,
 ) -> Result<Option<RegionState>, StorageLoadError> {

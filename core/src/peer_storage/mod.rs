@@ -27,13 +27,17 @@ use crate::ids::{PeerId, RegionId};
 use crate::region::Region;
 use crate::snapshot::Outgoing;
 use entry_cache::EntryCache;
-pub(crate) use load::{
-    StorageLoadError, is_unused, load_apply_state, load_region, load_region_state, load_regions,
-    load_vote,
-};
+pub use load::load_region;
+pub use load::load_region_state;
+pub use load::load_regions;
+pub(crate) use load::{StorageLoadError, is_unused, load_apply_state, load_vote};
+pub use state::ApplyState;
+pub use state::RegionState;
+pub use state::conf_state;
+pub use state::put_region_state;
 pub(crate) use state::{
-    ApplyState, MergeState, MergeStatus, MergedRegion, RaftState, RegionState, TombstoneReason,
-    TruncatedState, conf_state, put_apply_state, put_region_state, put_vote,
+    MergeState, MergeStatus, MergedRegion, RaftState, TombstoneReason, TruncatedState,
+    put_apply_state, put_vote,
 };
 
 /// Capacity of a region's entry cache, in bytes.
@@ -41,7 +45,7 @@ pub(crate) const ENTRY_CACHE_BYTES: usize = 1 << 20;
 
 /// The log and persisted states of one peer.
 #[derive(Debug)]
-pub(crate) struct PeerStorage<E: Engine> {
+pub struct PeerStorage<E: Engine> {
     engine: E,
     region: Arc<Region>,
     /// The state that the engine has once all batches so far are written.
@@ -109,7 +113,7 @@ impl<E: Engine> PeerStorage<E> {
     ///
     /// Every store with an initial peer does this with the same region. The roles in `region.peers`
     /// determine the voters.
-    pub(crate) fn bootstrap(batch: &mut WriteBatch, region: &Region) {
+    pub fn bootstrap(batch: &mut WriteBatch, region: &Region) {
         state::bootstrap(batch, region);
     }
 
@@ -144,17 +148,17 @@ impl<E: Engine> PeerStorage<E> {
     /// [`set_hard_state`](PeerStorage::set_hard_state) and
     /// [`set_commit_index`](PeerStorage::set_commit_index), so the peer can act before a commit
     /// becomes visible.
-    pub(crate) fn commit_index(&self) -> u64 {
+    pub fn commit_index(&self) -> u64 {
         self.raft_state.hard_state.commit
     }
 
     /// The applied index, as last reported to the peer.
-    pub(crate) fn applied_index(&self) -> u64 {
+    pub fn applied_index(&self) -> u64 {
         self.apply_state.applied_index
     }
 
     /// The term of the entry at the applied index.
-    pub(crate) fn applied_index_term(&self) -> u64 {
+    pub fn applied_index_term(&self) -> u64 {
         self.apply_state.applied_term
     }
 
@@ -165,7 +169,7 @@ impl<E: Engine> PeerStorage<E> {
     }
 
     /// The index of the last entry.
-    pub(crate) fn last_index(&self) -> u64 {
+    pub fn last_index(&self) -> u64 {
         self.raft_state.last_index
     }
 

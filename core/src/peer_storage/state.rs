@@ -34,19 +34,19 @@ pub(crate) struct RaftState {
 
 /// The apply progress of a region, written in the same batch as the data.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
-pub(crate) struct ApplyState {
+pub struct ApplyState {
     /// The index of the last applied entry.
     #[prost(uint64, tag = "1")]
-    pub(crate) applied_index: u64,
+    pub applied_index: u64,
     /// The term of that entry.
     #[prost(uint64, tag = "2")]
-    pub(crate) applied_term: u64,
+    pub applied_term: u64,
 }
 
 /// The start of a region's log. Separate from [`ApplyState`], which every apply writes, because it
 /// changes only on compaction.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
-pub(crate) struct TruncatedState {
+pub struct TruncatedState {
     /// The index of the last discarded entry.
     #[prost(uint64, tag = "1")]
     pub(crate) index: u64,
@@ -57,39 +57,39 @@ pub(crate) struct TruncatedState {
 
 /// The local state of a region.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct RegionState {
+pub struct RegionState {
     /// Range, epoch and peers.
     #[prost(message, required, tag = "1")]
-    pub(crate) region: Region,
+    pub region: Region,
     /// The peer is destroyed. The tombstone keeps a late message from recreating it.
     #[prost(bool, tag = "2")]
-    pub(crate) is_tombstone: bool,
+    pub is_tombstone: bool,
     /// The peer is waiting for the region's data and serves no reads.
     #[prost(bool, tag = "3")]
-    pub(crate) wait_data: bool,
+    pub wait_data: bool,
     /// Set while the region is a prepared merge source.
     #[prost(message, optional, tag = "4")]
-    pub(crate) merging: Option<MergeState>,
+    pub merging: Option<MergeState>,
     /// The region is unchanged since a split created it, so it may have no Raft state yet.
     #[prost(bool, tag = "5")]
-    pub(crate) is_from_split: bool,
+    pub is_from_split: bool,
     /// Set while a snapshot is being installed: the apply state after the installation.
     #[prost(message, optional, tag = "6")]
-    pub(crate) applying: Option<ApplyState>,
+    pub applying: Option<ApplyState>,
     /// Regions merged into this one that may still have a peer on some store.
     #[prost(message, repeated, tag = "7")]
-    pub(crate) taken: Vec<MergedRegion>,
+    pub taken: Vec<MergedRegion>,
     /// For a tombstone: why the peer was destroyed.
     #[prost(enumeration = "TombstoneReason", tag = "8")]
-    pub(crate) end: i32,
+    pub end: i32,
     /// For a tombstone: the `conf_ver` in which a member reported the removal. `region` may be
     /// older.
     #[prost(uint64, tag = "9")]
-    pub(crate) removed_in: u64,
+    pub removed_in: u64,
     /// For a tombstone: an entry known to be committed, either applied here or reported by a
     /// member.
     #[prost(message, optional, tag = "10")]
-    pub(crate) committed: Option<ApplyState>,
+    pub committed: Option<ApplyState>,
 }
 
 /// Why a peer was destroyed.
@@ -117,7 +117,7 @@ pub(crate) enum MergeStatus {
 
 impl RegionState {
     /// The state of a live peer that has its data.
-    pub(crate) fn normal(region: Region) -> Self {
+    pub fn normal(region: Region) -> Self {
         RegionState { region, ..RegionState::default() }
     }
 
@@ -193,7 +193,7 @@ pub(super) fn after_split(voted: Option<RaftState>) -> RaftState {
 }
 
 /// Adds a region state to a batch.
-pub(crate) fn put_region_state(state: &RegionState, batch: &mut WriteBatch) {
+pub fn put_region_state(state: &RegionState, batch: &mut WriteBatch) {
     let key = keys::region_state(state.region.region_id());
     put_checksummed(batch, Family::State, key, state.encode_to_vec());
 }
@@ -228,7 +228,7 @@ fn put_start(batch: &mut WriteBatch, state: &RegionState) {
 
 /// The raft-rs configuration of a region. An unknown role counts as a learner: a missing voter only
 /// delays an election, whereas an extra one is unsafe.
-pub(crate) fn conf_state(region: &Region) -> ConfState {
+pub fn conf_state(region: &Region) -> ConfState {
     let mut state = ConfState::default();
     let is_joint = region.is_joint();
     for peer in &region.peers {

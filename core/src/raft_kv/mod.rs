@@ -55,7 +55,7 @@ pub struct Answer<T> {
 
 /// The place of a request among the attempts of its caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Attempt {
+pub enum Attempt {
     /// The caller does not retry.
     Only,
     /// Its span also covers any retries, so the caller records the final error.
@@ -81,9 +81,9 @@ impl FailedAttempt {
 }
 
 /// A read that has been submitted and may still be pending.
-pub(crate) struct SubmittedRead {
+pub struct SubmittedRead {
     /// The `async_snapshot` span, open until the response is recorded.
-    pub(crate) span: tracing::Span,
+    pub span: tracing::Span,
     /// Why the local reader did not serve the read; `None` if it did.
     pub(crate) reject: Option<RejectReason>,
     attempt: Attempt,
@@ -126,13 +126,15 @@ pub struct RaftKv<E: Engine> {
 }
 
 impl<E: Engine> RaftKv<E> {
-    pub(crate) fn new(router: ServerRaftStoreRouter<E>, tracer: Tracer) -> Self {
+    #[doc(hidden)]
+    pub fn new(router: ServerRaftStoreRouter<E>, tracer: Tracer) -> Self {
         RaftKv { router, tracer }
     }
 
     /// The store's router, for the simulator.
     #[cfg(feature = "sim")]
-    pub(crate) fn router(&self) -> &ServerRaftStoreRouter<E> {
+    #[doc(hidden)]
+    pub fn router(&self) -> &ServerRaftStoreRouter<E> {
         &self.router
     }
 
@@ -274,7 +276,8 @@ impl<E: Engine> RaftKv<E> {
     /// snapshot, and `key` is given, the response has the value of that key instead.
     // Inlined, so that the branches on `key` and `attempt` fold away.
     #[inline(always)]
-    pub(crate) fn submit(
+    #[doc(hidden)]
+    pub fn submit(
         &self,
         ctx: &SnapContext,
         read: ReadCommand,
@@ -323,7 +326,8 @@ impl<E: Engine> RaftKv<E> {
 
     /// Asks for a snapshot within a span of the caller, which records the outcome itself.
     #[cfg(feature = "sim")]
-    pub(crate) fn submit_within(
+    #[doc(hidden)]
+    pub fn submit_within(
         &self,
         span: &tracing::Span,
         ctx: &SnapContext,
@@ -376,7 +380,8 @@ impl<E: Engine> RaftKv<E> {
     }
 
     /// Second half of a redirected read: records its response.
-    pub(crate) fn record_response(
+    #[doc(hidden)]
+    pub fn record_response(
         tracer: &Tracer,
         span: &tracing::Span,
         response: &ReadResponse<E::Snapshot>,
@@ -387,7 +392,8 @@ impl<E: Engine> RaftKv<E> {
     }
 
     /// Scans the snapshot in a response, on this thread and inside the read's span.
-    pub(crate) fn scan_response(
+    #[doc(hidden)]
+    pub fn scan_response(
         &self,
         span: &tracing::Span,
         response: ReadResponse<E::Snapshot>,
@@ -412,10 +418,8 @@ impl<E: Engine> RaftKv<E> {
 
     /// The response to a read that timed out.
     #[cfg(feature = "sim")]
-    pub(crate) fn timeout_response(
-        region: RegionId,
-        deadline: Duration,
-    ) -> ReadResponse<E::Snapshot> {
+    #[doc(hidden)]
+    pub fn timeout_response(region: RegionId, deadline: Duration) -> ReadResponse<E::Snapshot> {
         ReadResponse::error(deadline_exceeded(region, deadline), 0)
     }
 
@@ -527,7 +531,8 @@ impl<E: Engine> RaftKv<E> {
 
     /// First half of a write or admin command: submits it, and returns its span and the channel of its
     /// response.
-    pub(crate) fn submit_write(
+    #[doc(hidden)]
+    pub fn submit_write(
         &self,
         request: RaftCmdRequest,
         deadline: Duration,

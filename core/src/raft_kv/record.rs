@@ -127,7 +127,7 @@ pub(crate) fn write_span(
 }
 
 /// Records the response to a write or admin command.
-pub(crate) fn record_write(
+pub fn record_write(
     tracer: &Tracer,
     span: &tracing::Span,
     response: &WriteResponse,
@@ -145,7 +145,7 @@ pub(crate) fn record_write(
 
 /// Records the error of a failed request.
 #[cold]
-pub(crate) fn record_error(span: &tracing::Span, error: &Error) {
+pub fn record_error(span: &tracing::Span, error: &Error) {
     tracing::record_all!(span, otel.status_code = "ERROR", error.type = error.code(), error = %error);
 }
 

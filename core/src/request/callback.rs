@@ -105,7 +105,7 @@ pub struct WriteResponse {
 /// boxing it would cost an allocation per read.
 #[allow(clippy::large_enum_variant)]
 #[derive(Debug)]
-pub(crate) enum ResponseSlot<S> {
+pub enum ResponseSlot<S> {
     /// No response yet, or it was moved out.
     Empty,
     /// The response is available.

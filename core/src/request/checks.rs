@@ -75,7 +75,7 @@ pub(crate) fn check_term(header: &RequestHeader, term: u64) -> Result<(), Error>
 
 /// Rejects a request for another epoch. Only `version` is compared (rule M5).
 #[inline]
-pub(crate) fn check_region_epoch(header: &RequestHeader, region: &Region) -> Result<(), Error> {
+pub fn check_region_epoch(header: &RequestHeader, region: &Region) -> Result<(), Error> {
     if header.epoch.version == region.epoch.version {
         return Ok(());
     }

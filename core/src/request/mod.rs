@@ -123,24 +123,24 @@ pub(crate) const COMMIT_MERGE_CONTEXT: &[u8] = b"commit-merge";
 
 /// A write or admin command as encoded in the Raft log.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct LogCommand {
+pub struct LogCommand {
     /// The epoch at propose time. Apply rejects the command if the version has changed.
     #[prost(message, required, tag = "1")]
-    pub(crate) epoch: RegionEpoch,
+    pub epoch: RegionEpoch,
     #[prost(message, repeated, tag = "2")]
-    pub(crate) mutations: Vec<Mutation>,
+    pub mutations: Vec<Mutation>,
     /// The admin command, if any.
     #[prost(oneof = "AdminCommand", tags = "4, 5, 6, 7, 8, 9, 10")]
-    pub(crate) admin: Option<AdminCommand>,
+    pub admin: Option<AdminCommand>,
     /// With a `CommitMerge`: the regions that had been merged into the source.
     #[prost(message, repeated, tag = "11")]
-    pub(crate) taken: Vec<MergedRegion>,
+    pub taken: Vec<MergedRegion>,
     /// IDs of merged regions that no longer have a peer on any store.
     #[prost(uint64, repeated, tag = "12")]
-    pub(crate) forget: Vec<u64>,
+    pub forget: Vec<u64>,
     /// The [`CommandOrigin`]. Apply skips a command that does not match the flashback state.
     #[prost(enumeration = "CommandOrigin", tag = "13")]
-    pub(crate) origin: i32,
+    pub origin: i32,
 }
 
 /// The origin of a log entry, for the flashback check on apply.

@@ -103,7 +103,8 @@ impl<S: EngineSnapshot> RegionSnapshot<S> {
     }
 
     /// Like [`RegionSnapshot::get`], also returning the duration and engine statistics.
-    pub(crate) fn get_measured(
+    #[doc(hidden)]
+    pub fn get_measured(
         &self,
         key: &[u8],
         clock: &dyn Clock,
@@ -114,7 +115,8 @@ impl<S: EngineSnapshot> RegionSnapshot<S> {
     }
 
     /// Like [`RegionSnapshot::scan`], also returning the duration and engine statistics.
-    pub(crate) fn scan_measured(
+    #[doc(hidden)]
+    pub fn scan_measured(
         &self,
         range: &ScanRange,
         clock: &dyn Clock,

@@ -16,7 +16,7 @@ use crate::trace::spans::{data, enter_function};
 
 /// An item in a poller's run queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Scheduled {
+pub enum Scheduled {
     /// The region has messages.
     Region(RegionId),
     /// The store is stopping.
@@ -32,7 +32,7 @@ pub(crate) const MAILBOX: &str = "Queue.messages";
 
 /// Why a message was not enqueued. Contains the message.
 #[derive(Debug)]
-pub(crate) enum TrySendError<T> {
+pub enum TrySendError<T> {
     /// The mailbox is full.
     Full(T),
     /// The region is gone or the store is stopping.
@@ -51,7 +51,7 @@ struct Queue<S> {
 }
 
 /// The mailbox of one region.
-pub(crate) struct Mailbox<S> {
+pub struct Mailbox<S> {
     region: RegionId,
     command_capacity: usize,
     queue: Mutex<Queue<S>>,
@@ -62,7 +62,7 @@ pub(crate) struct Mailbox<S> {
 }
 
 impl<S> Mailbox<S> {
-    pub(crate) fn new(
+    pub fn new(
         region: RegionId,
         command_capacity: usize,
         scheduler: mpsc::UnboundedSender<Scheduled>,
@@ -84,7 +84,7 @@ impl<S> Mailbox<S> {
     }
 
     /// Enqueues the message and wakes a Raft thread. Returns it if there is no room.
-    pub(crate) fn try_send(&self, message: PeerMsg<S>) -> Result<(), TrySendError<PeerMsg<S>>> {
+    pub fn try_send(&self, message: PeerMsg<S>) -> Result<(), TrySendError<PeerMsg<S>>> {
         let _span = matches!(message, PeerMsg::RaftCommand(_))
             .then(|| enter_function!("try_send", "RaftRouter/Router", "Mailbox::try_send"));
         let mut queue = self.lock();
@@ -137,7 +137,7 @@ impl<S> Mailbox<S> {
 
     /// Removes the last message if it is a command, so that the simulator can send it later.
     #[cfg(feature = "sim")]
-    pub(crate) fn take_last_command(&self) -> Option<PeerMsg<S>> {
+    pub fn take_last_command(&self) -> Option<PeerMsg<S>> {
         let mut queue = self.lock();
         let PeerMsg::RaftCommand(_) = queue.messages.back()? else { return None };
         queue.commands -= 1;
@@ -145,7 +145,7 @@ impl<S> Mailbox<S> {
     }
 
     /// Ends a poll. Reschedules the region if it has new messages or `unfinished` is set.
-    pub(crate) fn release(&self, unfinished: bool) {
+    pub fn release(&self, unfinished: bool) {
         let mut queue = self.lock();
         let is_scheduled = (unfinished || !queue.messages.is_empty()) && !queue.closed;
         queue.scheduled = is_scheduled;

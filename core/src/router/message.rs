@@ -61,8 +61,9 @@ pub struct RaftMessage {
 
 impl RaftMessage {
     /// Returns a wake-up in region 1, between peers that have the IDs of their stores.
-    #[cfg(test)]
-    pub(crate) fn between(from: u64, to: u64) -> RaftMessage {
+    #[cfg(any(test, feature = "sim"))]
+    #[doc(hidden)]
+    pub fn between(from: u64, to: u64) -> RaftMessage {
         let peer = |id| PeerMeta { id, store_id: id, ..PeerMeta::default() };
         RaftMessage {
             cluster: ClusterTag::default(),
@@ -192,7 +193,7 @@ pub struct SleepPoint {
 }
 
 /// The ReadIndex context that a heartbeat response acknowledges.
-pub(crate) fn acknowledged_read(message: &eraftpb::Message) -> Option<&[u8]> {
+pub fn acknowledged_read(message: &eraftpb::Message) -> Option<&[u8]> {
     let is_response = message.get_msg_type() == eraftpb::MessageType::MsgHeartbeatResponse;
     (is_response && !message.context.is_empty()).then_some(&message.context)
 }
@@ -275,7 +276,7 @@ impl fmt::Display for RaftMessage {
 
 /// A store-local notification for a peer.
 #[derive(Debug)]
-pub(crate) enum CasualMessage {
+pub enum CasualMessage {
     /// A reader found the lease about to expire (rule L17).
     RenewLease {
         /// The trace of the renewal.
@@ -310,7 +311,7 @@ pub(crate) enum CasualMessage {
 
 /// A request that the target propose a `CommitMerge`, if it is the leader and still has `epoch`.
 #[derive(Debug)]
-pub(crate) struct MergeRequest {
+pub struct MergeRequest {
     pub(crate) epoch: RegionEpoch,
     pub(crate) merge: CommitMerge,
     /// The regions that had been merged into the source.
@@ -321,7 +322,7 @@ pub(crate) struct MergeRequest {
 
 /// A request that a merge source apply its log up to `commit`.
 #[derive(Debug)]
-pub(crate) struct CatchUp {
+pub struct CatchUp {
     pub(crate) target: RegionId,
     pub(crate) commit: u64,
     /// The tail of the source's log, in case the peer lacks some of it.
@@ -330,7 +331,7 @@ pub(crate) struct CatchUp {
 
 /// An item in a region's mailbox.
 #[derive(Debug)]
-pub(crate) enum PeerMsg<S> {
+pub enum PeerMsg<S> {
     /// From another peer.
     RaftMessage(Box<RaftMessage>),
     /// A client's request, with its callback.

@@ -19,7 +19,7 @@ use crate::trace::context::{TraceContext, Tracer};
 use crate::trace::spans::{data, enter_function, record, stage_span, variable};
 
 /// Maps regions to mailboxes.
-pub(crate) struct Router<S> {
+pub struct Router<S> {
     normals: Arc<RwLock<BTreeMap<RegionId, Arc<Mailbox<S>>>>>,
     unknown: Arc<UnknownRegions>,
 }
@@ -35,7 +35,7 @@ struct UnknownRegions {
 const UNKNOWN_MAX: usize = 1024;
 
 /// A region ID that is never used. Scheduling it starts a poll round without a region.
-pub(crate) const NO_REGION: RegionId = RegionId(0);
+pub const NO_REGION: RegionId = RegionId(0);
 
 impl<S> Clone for Router<S> {
     fn clone(&self) -> Self {
@@ -49,13 +49,13 @@ impl<S> Router<S> {
     }
 
     /// Creates a router that wakes a poller for messages to regions without a mailbox.
-    pub(crate) fn with_scheduler(scheduler: mpsc::UnboundedSender<Scheduled>) -> Self {
+    pub fn with_scheduler(scheduler: mpsc::UnboundedSender<Scheduled>) -> Self {
         let unknown = UnknownRegions { scheduler: Some(scheduler), ..UnknownRegions::default() };
         Router { unknown: Arc::new(unknown), ..Router::new() }
     }
 
     /// Delivers a message from another store. A message for an unknown region may create a peer.
-    pub(crate) fn deliver(&self, message: Box<RaftMessage>) {
+    pub fn deliver(&self, message: Box<RaftMessage>) {
         let region = message.region_id;
         if self.mailbox(region).is_some() {
             self.post(region, PeerMsg::RaftMessage(message));
@@ -70,17 +70,17 @@ impl<S> Router<S> {
     }
 
     /// Drains the messages for regions without a mailbox.
-    pub(crate) fn take_unknown(&self) -> VecDeque<Box<RaftMessage>> {
+    pub fn take_unknown(&self) -> VecDeque<Box<RaftMessage>> {
         let mut messages = self.unknown.messages.lock().unwrap_or_else(PoisonError::into_inner);
         std::mem::take(&mut *messages)
     }
 
-    pub(crate) fn register(&self, region: RegionId, mailbox: Arc<Mailbox<S>>) {
+    pub fn register(&self, region: RegionId, mailbox: Arc<Mailbox<S>>) {
         self.normals.write().unwrap_or_else(PoisonError::into_inner).insert(region, mailbox);
     }
 
     /// Closes a region's mailbox, if any, and fails its queued commands.
-    pub(crate) fn unregister(&self, region: RegionId) {
+    pub fn unregister(&self, region: RegionId) {
         let mailbox = self.normals.write().unwrap_or_else(PoisonError::into_inner).remove(&region);
         if let Some(mailbox) = mailbox {
             mailbox.close_removed();
@@ -88,7 +88,7 @@ impl<S> Router<S> {
     }
 
     /// Closes all mailboxes and fails their queued commands.
-    pub(crate) fn close(&self) {
+    pub fn close(&self) {
         let mailboxes: Vec<_> = {
             let mut normals = self.normals.write().unwrap_or_else(PoisonError::into_inner);
             std::mem::take(&mut *normals).into_values().collect()
@@ -96,16 +96,16 @@ impl<S> Router<S> {
         mailboxes.iter().for_each(|mailbox| mailbox.close());
     }
 
-    pub(crate) fn mailbox(&self, region: RegionId) -> Option<Arc<Mailbox<S>>> {
+    pub fn mailbox(&self, region: RegionId) -> Option<Arc<Mailbox<S>>> {
         self.normals.read().unwrap_or_else(PoisonError::into_inner).get(&region).cloned()
     }
 
-    pub(crate) fn regions(&self) -> Vec<RegionId> {
+    pub fn regions(&self) -> Vec<RegionId> {
         self.normals.read().unwrap_or_else(PoisonError::into_inner).keys().copied().collect()
     }
 
     /// Since when a message has waited in any mailbox.
-    pub(crate) fn waiting_since(&self) -> Option<Instant> {
+    pub fn waiting_since(&self) -> Option<Instant> {
         let normals = self.normals.read().unwrap_or_else(PoisonError::into_inner);
         normals.values().filter_map(|mailbox| mailbox.waiting_since()).min()
     }
@@ -138,7 +138,7 @@ impl<S> Router<S> {
 
     /// Sends a message that no client waits for. It is dropped if the mailbox is full or missing:
     /// Raft tolerates message loss, and ticks and casual messages are repeated.
-    pub(crate) fn post(&self, region: RegionId, message: PeerMsg<S>) -> bool {
+    pub fn post(&self, region: RegionId, message: PeerMsg<S>) -> bool {
         self.mailbox(region).is_some_and(|mailbox| mailbox.try_send(message).is_ok())
     }
 }
@@ -150,7 +150,7 @@ impl<S> fmt::Debug for Router<S> {
 }
 
 /// Sends commands from a caller's thread to the Raft threads.
-pub(crate) struct RaftRouter<S> {
+pub struct RaftRouter<S> {
     router: Router<S>,
     tracer: Tracer,
 }
@@ -162,7 +162,7 @@ impl<S> Clone for RaftRouter<S> {
 }
 
 impl<S> RaftRouter<S> {
-    pub(crate) fn new(router: Router<S>, tracer: Tracer) -> Self {
+    pub fn new(router: Router<S>, tracer: Tracer) -> Self {
         RaftRouter { router, tracer }
     }
 

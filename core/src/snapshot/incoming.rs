@@ -11,7 +11,7 @@ use crate::region::PeerMeta;
 
 /// A snapshot that is being received.
 #[derive(Debug)]
-pub(crate) struct Incoming {
+pub struct Incoming {
     pub(crate) meta: SnapshotMeta,
     pub(crate) from: PeerMeta,
     /// The `MsgSnapshot`, passed to raft-rs once the data is complete.
@@ -23,7 +23,7 @@ pub(crate) struct Incoming {
 
 /// The state of a transfer after a chunk was accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Taken {
+pub enum Taken {
     /// More chunks follow.
     More,
     /// That was the last chunk.
@@ -32,7 +32,7 @@ pub(crate) enum Taken {
 
 impl Incoming {
     /// Starts receiving a snapshot, or resumes an interrupted transfer.
-    pub(crate) fn begin<E: Engine>(
+    pub fn begin<E: Engine>(
         engine: &E,
         meta: SnapshotMeta,
         from: PeerMeta,
@@ -52,7 +52,7 @@ impl Incoming {
         Ok(Incoming { meta, from, message, state, idle_ticks: 0 })
     }
 
-    pub(crate) fn is_complete(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.state.is_complete
     }
 
@@ -63,7 +63,7 @@ impl Incoming {
     }
 
     /// The request for the next chunk.
-    pub(crate) fn ask(&self) -> SnapshotAsk {
+    pub fn ask(&self) -> SnapshotAsk {
         let StagingState { id, pieces, next_key, .. } = &self.state;
         SnapshotAsk { id: id.clone(), number: *pieces, from_key: next_key.clone() }
     }
@@ -72,7 +72,7 @@ impl Incoming {
     ///
     /// # Errors
     /// [`PieceFault`]; nothing is changed.
-    pub(crate) fn take(
+    pub fn take(
         &mut self,
         piece: SnapshotPiece,
         batch: &mut WriteBatch,

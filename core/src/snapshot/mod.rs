@@ -17,7 +17,9 @@ mod incoming;
 mod outgoing;
 mod piece;
 
-pub(crate) use self::incoming::{Incoming, Taken, discard_staging};
-pub(crate) use self::outgoing::Outgoing;
-pub(crate) use self::piece::{Pairs, SnapshotMeta};
+pub use self::incoming::Incoming;
+pub(crate) use self::incoming::{Taken, discard_staging};
+pub use self::outgoing::Outgoing;
+pub(crate) use self::piece::Pairs;
+pub use self::piece::SnapshotMeta;
 pub use self::piece::{PieceFault, SnapshotAsk, SnapshotPiece};

@@ -9,7 +9,7 @@ use crate::engine::{EngineError, EngineSnapshot, Family};
 
 /// A snapshot that is being sent, possibly to several receivers at different positions.
 #[derive(Debug)]
-pub(crate) struct Outgoing<S> {
+pub struct Outgoing<S> {
     pub(crate) meta: SnapshotMeta,
     /// The metadata for raft-rs.
     pub(crate) raft: eraftpb::Snapshot,
@@ -19,7 +19,7 @@ pub(crate) struct Outgoing<S> {
 }
 
 impl<S: EngineSnapshot> Outgoing<S> {
-    pub(crate) fn new(meta: SnapshotMeta, raft: eraftpb::Snapshot, snapshot: S) -> Self {
+    pub fn new(meta: SnapshotMeta, raft: eraftpb::Snapshot, snapshot: S) -> Self {
         Outgoing { meta, raft, snapshot: Arc::new(snapshot), idle_ticks: 0 }
     }
 
@@ -27,7 +27,7 @@ impl<S: EngineSnapshot> Outgoing<S> {
     ///
     /// # Errors
     /// An engine error. The receiver will retry.
-    pub(crate) fn piece(&mut self, ask: &SnapshotAsk) -> Result<SnapshotPiece, EngineError> {
+    pub fn piece(&mut self, ask: &SnapshotAsk) -> Result<SnapshotPiece, EngineError> {
         self.idle_ticks = 0;
         let region = &self.meta.region;
         let from = ask.from_key.clone().max(region.start_key.clone());

@@ -10,19 +10,19 @@ pub(crate) const PIECE_BYTES: usize = 256 * 1024;
 
 /// Snapshot metadata, carried in the `data` field of a raft-rs snapshot.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct SnapshotMeta {
+pub struct SnapshotMeta {
     /// Identifies the snapshot.
     #[prost(bytes = "vec", tag = "1")]
-    pub(crate) id: Vec<u8>,
+    pub id: Vec<u8>,
     /// The region at the snapshot's index.
     #[prost(message, required, tag = "2")]
-    pub(crate) region: Region,
+    pub region: Region,
     /// The region's pending merge, if any.
     #[prost(message, optional, tag = "3")]
-    pub(crate) merging: Option<MergeState>,
+    pub merging: Option<MergeState>,
     /// The regions merged into it.
     #[prost(message, repeated, tag = "4")]
-    pub(crate) taken: Vec<MergedRegion>,
+    pub taken: Vec<MergedRegion>,
 }
 
 /// A request for a snapshot chunk.

@@ -152,7 +152,8 @@ impl Tracer {
     }
 
     #[cfg(feature = "sim")]
-    pub(crate) fn on_crash(&self, store: u64) {
+    #[doc(hidden)]
+    pub fn on_crash(&self, store: u64) {
         let _scope = self.scope();
         self.propagator.on_crash(store);
     }
@@ -161,7 +162,8 @@ impl Tracer {
         if span.is_disabled() { None } else { self.propagator.context_of(span) }
     }
 
-    pub(crate) fn link(&self, span: &Span, from: Option<TraceContext>, kind: HandOver) {
+    #[doc(hidden)]
+    pub fn link(&self, span: &Span, from: Option<TraceContext>, kind: HandOver) {
         if let Some(from) = from.filter(|_| !span.is_disabled()) {
             self.propagator.link(span, from, kind);
         }

@@ -25,7 +25,7 @@ const SPAN_LIFETIME: Duration = Duration::from_secs(1);
 
 /// A state or event of a store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fact {
+pub enum Fact {
     /// The store started, on its earlier data unless it is new.
     Start { is_new: bool },
     /// The store stopped: on an error, or because it was asked to.
@@ -158,7 +158,7 @@ pub(crate) fn record_stop(store: StoreId, settings: &str, error: Option<&Error>)
 
 /// A state that has begun. Dropping it ends its span, if it has one.
 #[derive(Debug)]
-pub(crate) struct Ongoing {
+pub struct Ongoing {
     pub(crate) fact: Fact,
     pub(crate) since: Instant,
     store: StoreId,
@@ -167,7 +167,7 @@ pub(crate) struct Ongoing {
 }
 
 impl Ongoing {
-    pub(crate) fn new(store: StoreId, fact: Fact, since: Instant) -> Ongoing {
+    pub fn new(store: StoreId, fact: Fact, since: Instant) -> Ongoing {
         Ongoing { fact, since, store, span: Span::none(), span_since: since }
     }
 
@@ -191,7 +191,7 @@ impl Ongoing {
     }
 
     /// Ends a state of a thread. If it was slow, it is recorded with the thread's `times` during it.
-    pub(crate) fn end(mut self, times: Option<ThreadTimes>, now: Instant) {
+    pub fn end(mut self, times: Option<ThreadTimes>, now: Instant) {
         if let (Some(span), Some(times)) = (self.record_from(SLOW, now), times) {
             times.record(span);
         }

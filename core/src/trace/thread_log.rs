@@ -19,7 +19,7 @@ const CAPACITY: usize = 256;
 
 /// The activity of a Raft thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Work {
+pub enum Work {
     /// Handling a region's messages.
     Region(RegionId),
     /// The rest of a round: collecting Readies, and sending their messages.
@@ -37,7 +37,7 @@ struct Interval {
 
 /// The recorded intervals of all Raft threads of one store, shared by its clones.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ThreadLog(Arc<Mutex<VecDeque<Interval>>>);
+pub struct ThreadLog(Arc<Mutex<VecDeque<Interval>>>);
 
 /// The breakdown of a wait for a Raft thread. The remainder is time in which none was running.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -23,7 +23,7 @@ const MAX_READINGS: usize = 3;
 
 /// The times of one thread.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ThreadTimes {
+pub struct ThreadTimes {
     /// The times on a CPU, and waiting for one.
     pub(crate) usage: ThreadUsage,
     /// The time in engine writes.
@@ -62,7 +62,7 @@ impl ThreadTimes {
 
 /// The meter of one thread. Only that thread may take its laps.
 #[derive(Debug, Default)]
-pub(crate) struct ThreadMeter {
+pub struct ThreadMeter {
     /// The counters of the system; `None` for a simulated thread, which has only added times.
     counters: Option<Counters>,
     /// The time of the last reading.
@@ -79,12 +79,12 @@ impl ThreadMeter {
 
     /// Adds simulated time on a CPU to the current lap.
     #[cfg(feature = "sim")]
-    pub(crate) fn add_cpu(&mut self, time: Duration) {
+    pub fn add_cpu(&mut self, time: Duration) {
         self.added.usage.cpu += time;
     }
 
     /// Adds the time of a simulated or injected fsync to the current lap.
-    pub(crate) fn add_fsync(&mut self, time: Duration) {
+    pub fn add_fsync(&mut self, time: Duration) {
         self.added.writes.total += time;
         self.added.writes.wal += time;
     }
@@ -109,7 +109,7 @@ impl ThreadMeter {
     }
 
     /// Returns the times since the last reading; `None` if that is too recent, or nothing is recorded.
-    pub(crate) fn lap(&mut self, now: Instant) -> Option<ThreadTimes> {
+    pub fn lap(&mut self, now: Instant) -> Option<ThreadTimes> {
         if now.saturating_since(self.read_at) < MIN_LAP {
             return None;
         }

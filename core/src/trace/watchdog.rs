@@ -21,7 +21,7 @@ use crate::trace::thread_meter::ThreadTimes;
 
 /// The watchdog of one store, shared by its threads.
 #[derive(Clone, Debug)]
-pub(crate) struct Watchdog {
+pub struct Watchdog {
     store: StoreId,
     /// A recording may begin after the start, so the stop has them too.
     settings: Arc<str>,
@@ -51,7 +51,7 @@ struct Threads {
 
 impl Watchdog {
     /// Records the start of a store.
-    pub(crate) fn start(store: StoreId, is_new: bool, config: &Config) -> Watchdog {
+    pub fn start(store: StoreId, is_new: bool, config: &Config) -> Watchdog {
         let settings = Arc::<str>::from(settings::of(config));
         Fact::Start { is_new }.span(store, Duration::ZERO).record("raft.settings", &*settings);
         Watchdog { store, settings, threads: Arc::default() }
@@ -131,7 +131,7 @@ impl Watchdog {
     }
 
     /// Notes that a worker finished a task in this lap. With several workers, it counts as the oldest.
-    pub(crate) fn on_applied(&self, lap: Option<ThreadTimes>, now: Instant) {
+    pub fn on_applied(&self, lap: Option<ThreadTimes>, now: Instant) {
         let mut threads = self.lock();
         self.check_apply(&mut threads, now);
         if let Some(lap) = lap
@@ -165,7 +165,7 @@ impl Watchdog {
     }
 
     /// Records what is overdue. `waiting_since` returns when the oldest message reached its mailbox.
-    pub(crate) fn on_tick(&self, waiting_since: impl FnOnce() -> Option<Instant>, now: Instant) {
+    pub fn on_tick(&self, waiting_since: impl FnOnce() -> Option<Instant>, now: Instant) {
         let mut threads = self.lock();
 
         // The threads of a stopped store have exited, which is no stall.
@@ -185,7 +185,7 @@ impl Watchdog {
     }
 
     /// Ends all spans, and records why the store stops. Only the first reason counts.
-    pub(crate) fn stop(&self, error: Option<&Error>) {
+    pub fn stop(&self, error: Option<&Error>) {
         let stopped = Threads { has_stopped: true, ..Threads::default() };
         let had_stopped = std::mem::replace(&mut *self.lock(), stopped).has_stopped;
         if !had_stopped {

@@ -1,7 +1,4 @@
 //! Tests of real stores on threads and RocksDB, of the released API and of `READ_PATH.md`.
-//!
-//! The simulator's tests are a separate binary, because their searches occupy every core and these
-//! tests run on real time.
 
 mod broken_store;
 #[cfg(feature = "rocksdb")]
@@ -14,7 +11,6 @@ mod engine_reads;
 mod folder;
 #[cfg(feature = "rocksdb")]
 mod invalid_requests;
-mod linearizable;
 mod membership;
 mod read_path;
 #[cfg(feature = "rocksdb")]

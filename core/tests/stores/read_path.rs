@@ -83,7 +83,7 @@ fn every_cited_rule_is_documented() {
         .filter(|rule| !defined.contains(rule.id()))
         .map(|rule| format!("src/rules.rs: {}", rule.id()))
         .collect();
-    for folder in ["src", "tests", "benches"] {
+    for folder in ["src", "tests", "benches", "sim"] {
         for (path, text) in rust_files(crate_folder().join(folder)) {
             let unknown = cited(&text).filter(|(_, id)| !defined.contains(id));
             faults.extend(unknown.map(|(line, id)| format!("{}:{line}: {id}", path.display())));

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use raftlens_analysis::internal::attribution::WhatIf;
-use raftlens_core::sim::script::{MAX_TIME, Mistake, play};
+use raftlens_store_sim::script::{MAX_TIME, Mistake, play};
 use raftlens_tracer::analysis::Cause;
 
 use super::fit::{LEVEL_TOLERANCE_NS, Level};

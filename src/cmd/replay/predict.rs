@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use anyhow::{Context as _, Result};
 use raftlens_analysis::internal::results::figures::share;
-use raftlens_core::sim::script::{PlayError, play};
 use raftlens_model::internal::duration::write_duration as duration;
+use raftlens_store_sim::script::{PlayError, play};
 use raftlens_tracer::analysis::{Cause, Options, analyze};
 use raftlens_tracer::format::{self, Format};
 use tempfile::NamedTempFile;

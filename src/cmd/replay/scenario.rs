@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use raftlens_analysis::internal::results::figures::time_of_day;
-use raftlens_core::sim::script::{MAX_REPEATED, MAX_TIME};
+use raftlens_store_sim::script::{MAX_REPEATED, MAX_TIME};
 
 use super::NoReplay;
 use super::fit::{self, Level, Sample, Series};

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Write as _};
 
-use raftlens_core::sim::SimConfig;
+use raftlens_store_sim::SimConfig;
 
 use super::fit::Series;
 use super::recording::{Asked, Delay, Id, Outage};

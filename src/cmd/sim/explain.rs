@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context as _, Result, bail};
-use raftlens_core::sim::script::shrink;
-use raftlens_core::sim::{NodeEvent, OpId, Report, RunPath, Story, Violation, World};
 use raftlens_core::{HandOver, Propagator, TraceContext, Tracer};
+use raftlens_store_sim::script::shrink;
+use raftlens_store_sim::{NodeEvent, OpId, Report, RunPath, Story, Violation, World};
 use raftlens_tracer::format;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::simulated::Recorder;

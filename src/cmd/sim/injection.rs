@@ -8,8 +8,8 @@ use std::sync::{Mutex, PoisonError, mpsc};
 
 use anyhow::{Context as _, Result};
 use raftlens_core::Tracer;
-use raftlens_core::sim::Watch;
-use raftlens_core::sim::known_causes::{Plant, Planted, RECORDED_NS, run_planted};
+use raftlens_store_sim::Watch;
+use raftlens_store_sim::known_causes::{Plant, Planted, RECORDED_NS, run_planted};
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::simulated::Recorder;

@@ -1,7 +1,7 @@
 //! Fault injection in real in-process stores, for `raftlens sim --inject CAUSE --real`.
 
 use anyhow::{Context as _, Result, ensure};
-use raftlens_core::sim::known_causes::{Cause, Plant, run_planted_in_stores};
+use raftlens_store_sim::known_causes::{Cause, Plant, run_planted_in_stores};
 use raftlens_tracer::{Guard, init};
 use tracing::level_filters::LevelFilter;
 

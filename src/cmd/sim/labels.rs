@@ -1,8 +1,8 @@
 //! Formatting of operations, states and times, shared by tables and diagrams.
 
-use raftlens_core::history::{Op, OpKind};
-use raftlens_core::sim::{AskRead, Asked, OpResult, Operation, ReplicaState};
 use raftlens_core::{LeaseState, Rule};
+use raftlens_store_sim::history::{Op, OpKind};
+use raftlens_store_sim::{AskRead, Asked, OpResult, Operation, ReplicaState};
 
 /// Formats a duration with three decimals: `3.204 ms`.
 pub(crate) fn ms(span_ns: i64) -> String {

@@ -43,9 +43,9 @@ use clap::{Args, ValueEnum};
 use indicatif::{ProgressBar, ProgressStyle};
 use raftlens_analysis::internal::results::figures::count;
 use raftlens_core::engine::IS_ON_DISK;
-use raftlens_core::sim::known_causes::Plant;
-use raftlens_core::sim::{Fault, Invariant, SimError, Violation};
 use raftlens_core::{Consistency, Rule, Rules};
+use raftlens_store_sim::known_causes::Plant;
+use raftlens_store_sim::{Fault, Invariant, SimError, Violation};
 use raftlens_viz::DrawOptions;
 
 use crate::args::help;

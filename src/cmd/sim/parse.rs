@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use raftlens_core::sim::Turn;
+use raftlens_store_sim::Turn;
 
 /// An invalid seed, turn or time argument.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_core::LeaseState;
-use raftlens_core::sim::{Asked, Message, NodeEvent, OpId, Scene, Story};
 use raftlens_render::internal::{ChartKind, Tone};
+use raftlens_store_sim::{Asked, Message, NodeEvent, OpId, Scene, Story};
 use raftlens_viz::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 
 use super::labels;

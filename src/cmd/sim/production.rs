@@ -1,9 +1,9 @@
-//! `raftlens sim --conditions`: chooses the faults of `raftlens-sim` by cause, and states the ground
+//! `raftlens sim --conditions`: chooses the faults of `raftlens-raft-rs-sim` by cause, and states the ground
 //! truth of its runs.
 
 use anyhow::Result;
-use raftlens_core::sim::known_causes::{Cause, Plant, Planted};
-use raftlens_sim::{Choice, Condition, Fault, FaultKind, LOADED_NS, UnknownCondition};
+use raftlens_raft_rs_sim::{Choice, Condition, Fault, FaultKind, LOADED_NS, UnknownCondition};
+use raftlens_store_sim::known_causes::{Cause, Plant, Planted};
 use serde_json::json;
 
 use super::injection::InjectionRun;
@@ -44,7 +44,7 @@ pub(super) fn choice(conditions: &str, plant: &Plant) -> Result<Choice, ChoiceEr
 
 /// Runs a seed.
 pub(super) fn simulate(seed: u64, choice: &Choice) -> Result<InjectionRun> {
-    let run = raftlens_sim::simulate(seed, choice)?;
+    let run = raftlens_raft_rs_sim::simulate(seed, choice)?;
 
     let fault = run.fault.as_ref();
     let conditions: Vec<&str> = run.conditions.iter().map(|condition| condition.as_str()).collect();

@@ -1,6 +1,6 @@
 //! Finds a stale read among a violation's operations.
 
-use raftlens_core::history::Op;
+use raftlens_store_sim::history::Op;
 
 use super::labels;
 
@@ -64,7 +64,7 @@ impl Proof<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raftlens_core::history::OpKind;
+    use raftlens_store_sim::history::OpKind;
 
     fn op(kind: OpKind, invoked_ns: u64, returned_ns: u64) -> Op {
         Op { client: 1, key: b"k".to_vec(), kind, invoked_ns, returned_ns: Some(returned_ns) }

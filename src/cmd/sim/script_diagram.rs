@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use raftlens_core::LeaseState;
-use raftlens_core::sim::{NodeEvent, OpId, Scene, Story, World};
+use raftlens_store_sim::{NodeEvent, OpId, Scene, Story, World};
 
 use super::picture::Picture;
 use super::proof;

@@ -9,7 +9,7 @@ use anyhow::Result;
 use raftlens_analysis::internal::analysis::Replayed;
 use raftlens_analysis::internal::prepare::{TraceIds, Wanted};
 use raftlens_analysis::internal::show::JaegerExport;
-use raftlens_core::sim::World;
+use raftlens_store_sim::World;
 use raftlens_tracer::analysis::{Analysis, Class, Options, analyze};
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::TraceSet;

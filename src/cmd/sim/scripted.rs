@@ -7,11 +7,11 @@ use std::sync::mpsc;
 
 use anyhow::{Context as _, Result, bail};
 use raftlens_analysis::internal::results::figures::count;
-use raftlens_core::sim::script::{
+use raftlens_core::{Rule, Tracer};
+use raftlens_store_sim::script::{
     Keep, MAX_DETAILED_REQUESTS, PlayError, Played, count_requests, play_keeping,
 };
-use raftlens_core::sim::{Violation, Watch};
-use raftlens_core::{Rule, Tracer};
+use raftlens_store_sim::{Violation, Watch};
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::simulated::Recorder;

@@ -6,11 +6,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError, mpsc};
 use std::time::Duration;
 
-use raftlens_core::sim::{
+use raftlens_core::{Consistency, Rules, Tracer};
+use raftlens_store_sim::{
     Fault, Report, RunConfig, RunPath, SimError, Situation, Steering, Turn, World, operate_in,
     operators_config, prepare_path, run_in,
 };
-use raftlens_core::{Consistency, Rules, Tracer};
 
 /// Aggregated results of all seeds.
 #[derive(Debug, Default)]

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::mpsc;
 
 use raftlens_core::Tracer;
-use raftlens_core::sim::script::play_with;
-use raftlens_core::sim::{Watch, World};
+use raftlens_store_sim::script::play_with;
+use raftlens_store_sim::{Watch, World};
 use raftlens_tracer::model::{Span, Value};
 use raftlens_tracer::simulated::Recorder;
 use tracing::level_filters::LevelFilter;

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use raftlens_analysis::internal::results::figures::count;
-use raftlens_core::sim::Violation;
+use raftlens_store_sim::Violation;
 use serde_json::{Value, json};
 
 use super::search::FoundViolation;

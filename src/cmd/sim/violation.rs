@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use raftlens_core::LeaseState;
-use raftlens_core::history::Op;
-use raftlens_core::sim::{
+use raftlens_store_sim::history::Op;
+use raftlens_store_sim::{
     AskRead, Asked, Invariant, NodeEvent, OpId, OpResult, Operation, Scene, Story, Violation,
 };
 use raftlens_viz::{FlowGraph, NodeKind};

@@ -495,7 +495,6 @@ fn a_heavy_library_elsewhere_is_noticed() {
 /// switches.
 fn rule_faults(name: &str, text: &str) -> Vec<String> {
     let is_store = name.starts_with("core/src/")
-        && !name.starts_with("core/src/sim/")
         && !name.ends_with("tests.rs")
         && !name.contains("/tests/")
         && name != "core/src/rules.rs";
@@ -520,7 +519,7 @@ fn no_store_can_have_a_rule_off() {
 fn a_store_without_a_rule_is_noticed() {
     for line in ["rules: Rules::default(),", "let rules = config.rules.without(Rule::L1);"] {
         assert_eq!(rule_faults("core/src/store/start.rs", line).len(), 1, "{line}");
-        assert!(rule_faults("core/src/sim/world/node.rs", line).is_empty());
+        assert!(rule_faults("core/sim/src/world/node.rs", line).is_empty());
     }
     assert!(rule_faults("core/src/store/start.rs", "rules: Rules::ALL_ON,").is_empty());
 }

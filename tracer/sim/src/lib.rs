@@ -5,8 +5,8 @@
 //! flight recorders, in virtual time. Disks, CPU costs and TCP connections are models.
 //!
 //! ```
-//! let healthy = raftlens_sim::Choice { conditions: Some(Vec::new()), faults: vec![None] };
-//! let run = raftlens_sim::simulate(1, &healthy)?;
+//! let healthy = raftlens_raft_rs_sim::Choice { conditions: Some(Vec::new()), faults: vec![None] };
+//! let run = raftlens_raft_rs_sim::simulate(1, &healthy)?;
 //! assert!(run.fault.is_none() && !run.traces.spans.is_empty());
 //! # Ok::<(), raft::Error>(())
 //! ```

@@ -24,7 +24,7 @@ const FORWARDED_MAX: usize = 4096;
 
 /// ReadIndex requests that other peers are waiting for.
 #[derive(Debug, Default)]
-pub(crate) struct ForwardedReads {
+pub struct ForwardedReads {
     /// Requests that arrived before this leader committed an entry of its term (rule T2).
     parked: Vec<Message>,
     /// Requests passed to raft-rs and not yet answered: the sender's peer ID by read context.
@@ -33,7 +33,7 @@ pub(crate) struct ForwardedReads {
 
 impl ForwardedReads {
     /// Whether no peer is waiting for this one.
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.parked.is_empty() && self.in_flight.is_empty()
     }
 

@@ -67,7 +67,7 @@ impl<E: Engine> Peer<E> {
 
     /// Whether an entry of the current term is applied. Until then the data may lack writes that
     /// the previous leader acknowledged (rule T1).
-    pub(crate) fn has_applied_to_current_term(&self) -> bool {
+    pub fn has_applied_to_current_term(&self) -> bool {
         let _span = enter_function!(
             "has_applied_to_current_term",
             "Peer",

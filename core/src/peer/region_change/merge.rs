@@ -39,9 +39,9 @@ use crate::trace::spans::enter_function;
 
 /// The merge state of a peer.
 #[derive(Debug, Default)]
-pub(crate) struct Merging {
+pub struct Merging {
     /// Set while this region is a merge source with an applied `PrepareMerge`.
-    pub(crate) prepared: Option<MergeState>,
+    pub prepared: Option<MergeState>,
     /// Index of the last `PrepareMerge` known to be committed (rule M1).
     pub(crate) last_committed_index: u64,
     /// Index of the last `PrepareMerge` that this leader had in its log, unapplied, when it was
@@ -56,7 +56,7 @@ pub(crate) struct Merging {
     /// The source of the first held entry has caught up.
     source_is_ready: bool,
     /// Regions merged into this one that may still have a peer on some store.
-    pub(crate) taken: Vec<MergedRegion>,
+    pub taken: Vec<MergedRegion>,
     /// The (source region, store) pairs reported as destroyed.
     pub(crate) gone: BTreeSet<(RegionId, StoreId)>,
     /// Stores that reported this region's whole range as covered by newer regions.
@@ -80,7 +80,7 @@ impl Merging {
 /// The source side of a merge.
 impl<E: Engine> Peer<E> {
     /// Whether this region is being merged away. That blocks reads (rule M3).
-    pub(crate) fn is_merging(&self) -> bool {
+    pub fn is_merging(&self) -> bool {
         let _span = enter_function!("is_merging", "Peer", "Peer::is_merging");
         let has_inherited = self.merging.inherited_index > self.storage().applied_index();
         (self.is_prepared_to_merge() || has_inherited) && self.rules.holds(Rule::M3)
@@ -109,7 +109,7 @@ impl<E: Engine> Peer<E> {
     }
 
     /// Like `is_merging`, but independent of rule switches. For everything but reads.
-    pub(crate) fn is_prepared_to_merge(&self) -> bool {
+    pub fn is_prepared_to_merge(&self) -> bool {
         self.merging.prepared.is_some()
             || self.merging.last_committed_index > self.storage().applied_index()
     }

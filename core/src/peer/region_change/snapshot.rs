@@ -21,10 +21,10 @@ use crate::snapshot::{Incoming, PieceFault, SnapshotAsk, SnapshotMeta, SnapshotP
 
 /// The snapshot state of a peer.
 #[derive(Debug, Default)]
-pub(crate) struct Snapshots {
+pub struct Snapshots {
     incoming: Option<Incoming>,
     /// Set while a snapshot is being installed, or must be resumed after a restart.
-    pub(crate) installing: Option<Installing>,
+    pub installing: Option<Installing>,
     /// A snapshot offered during an installation, and its sender. Handled afterwards.
     next: Option<(PeerMeta, Box<Message>)>,
     /// A snapshot was rejected as overlapping, and no entry has been committed since.
@@ -49,7 +49,7 @@ impl Snapshots {
 
 /// The state of a snapshot installation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Installing {
+pub enum Installing {
     /// Found unfinished after a restart.
     Interrupted,
     /// Passed to the apply worker.
@@ -107,7 +107,7 @@ impl<E: Engine> Peer<E> {
     }
 
     /// Whether the data matches the applied index. A snapshot advances the index first.
-    pub(crate) fn has_complete_data(&self) -> bool {
+    pub fn has_complete_data(&self) -> bool {
         self.snapshots.installing.is_none()
     }
 
@@ -410,12 +410,12 @@ impl<E: Engine> Peer<E> {
 
     /// Whether the peer knows its region. One created by a message does not until its first
     /// snapshot.
-    pub(crate) fn is_initialized(&self) -> bool {
+    pub fn is_initialized(&self) -> bool {
         !self.region().peers.is_empty()
     }
 
     /// This peer's state, for a caller that may replace it.
-    pub(crate) fn resident(&self) -> Resident {
+    pub fn resident(&self) -> Resident {
         match self.is_initialized() {
             true => Resident::Initialized,
             false => Resident::Uninitialized {
@@ -427,7 +427,7 @@ impl<E: Engine> Peer<E> {
 
     /// The number of chunks received; `None` if no transfer is running.
     #[cfg(feature = "sim")]
-    pub(crate) fn snapshot_pieces(&self) -> Option<u64> {
+    pub fn snapshot_pieces(&self) -> Option<u64> {
         self.snapshots.incoming.as_ref().map(Incoming::pieces)
     }
 }

@@ -196,16 +196,16 @@ impl RefusedMessages {
 
 /// Validates the envelope of each message that reaches a store.
 #[derive(Clone, Debug)]
-pub(crate) struct MessageGate {
-    pub(crate) store: StoreId,
-    pub(crate) cluster: ClusterTag,
-    pub(crate) refused: Arc<RefusedMessages>,
-    pub(crate) clock: ClockHandle,
+pub struct MessageGate {
+    pub store: StoreId,
+    pub cluster: ClusterTag,
+    pub refused: Arc<RefusedMessages>,
+    pub clock: ClockHandle,
 }
 
 impl MessageGate {
     /// Accepts a message from this cluster for this store, and stamps its arrival time.
-    pub(crate) fn receive(&self, mut message: Box<RaftMessage>) -> Option<Box<RaftMessage>> {
+    pub fn receive(&self, mut message: Box<RaftMessage>) -> Option<Box<RaftMessage>> {
         if let Err(why) = self.check_envelope(&message) {
             self.refused.refuse(self.store, &message, &why);
             return None;

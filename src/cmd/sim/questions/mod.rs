@@ -6,9 +6,9 @@
 
 use anyhow::{Context as _, Result, bail, ensure};
 use raftlens_core::Tracer;
-use raftlens_core::sim::script::play_with;
-use raftlens_core::sim::{Asked, NodeEvent, OpId, Watch, World};
 use raftlens_render::internal::Latency;
+use raftlens_store_sim::script::play_with;
+use raftlens_store_sim::{Asked, NodeEvent, OpId, Watch, World};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::simulated::Recorder;
 use raftlens_viz::{FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Options};
@@ -185,7 +185,7 @@ fn renewals(title: &str, world: &World) -> FlowGraph {
 
 #[cfg(test)]
 mod tests {
-    use raftlens_core::sim::script::play;
+    use raftlens_store_sim::script::play;
     use raftlens_test_support::snapshot::assert_snapshot;
 
     use super::*;

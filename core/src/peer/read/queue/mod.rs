@@ -25,15 +25,15 @@ pub(crate) const PENDING_READS: &str = "Peer.pending_reads";
 
 /// A command that waits for a read index.
 #[derive(Debug)]
-pub(crate) struct WaitingRead<S> {
+pub struct WaitingRead<S> {
     /// Its `raft.apply_wait` span, once it is confirmed and still has to wait.
     pub(crate) apply_wait: Option<tracing::Span>,
     /// The quorum that it waited for on the leader, if spans are recorded.
     pub(crate) quorum: Option<Arc<Quorum>>,
-    pub(crate) command: RaftCommand<S>,
+    pub command: RaftCommand<S>,
     /// The commit index when the read joined: a lower bound for its read index (rule T16).
     pub(crate) joined_at_index: u64,
-    pub(crate) joined_at: Instant,
+    pub joined_at: Instant,
     /// Time spent in the mailbox.
     pub(crate) mailbox_wait: Duration,
     /// The read's `read_index` span, or the enclosing stage if that span is disabled.
@@ -42,13 +42,13 @@ pub(crate) struct WaitingRead<S> {
 
 /// One ReadIndex request and the commands that wait for it.
 #[derive(Debug)]
-pub(crate) struct ReadIndexRequest<S> {
+pub struct ReadIndexRequest<S> {
     pub(crate) id: Uuid,
-    pub(crate) reads: Vec<WaitingRead<S>>,
+    pub reads: Vec<WaitingRead<S>>,
     /// When it was passed to raft-rs. A lease renewal counts from here (rules L1, B5).
     pub(crate) propose_time: Instant,
     /// The confirmed index.
-    pub(crate) read_index: Option<u64>,
+    pub read_index: Option<u64>,
     /// The highest commit index at which a read joined the request; 0 if none has.
     joined_index: u64,
     pub(crate) confirmed_at: Option<Instant>,
@@ -93,7 +93,7 @@ impl<S> ReadIndexRequest<S> {
 
     /// The lowest applied index at which all of its reads may be served; `None` until it is
     /// confirmed. The confirmed index is older than the reads that joined (rules T16, T17).
-    pub(crate) fn required_index(&self) -> Option<u64> {
+    pub fn required_index(&self) -> Option<u64> {
         self.read_index.map(|confirmed| confirmed.max(self.joined_index))
     }
 }
@@ -109,7 +109,7 @@ pub(crate) struct Confirmation {
 
 /// A peer's ReadIndex requests that are in flight or waiting for apply.
 #[derive(Debug)]
-pub(crate) struct ReadIndexQueue<S> {
+pub struct ReadIndexQueue<S> {
     reads: VecDeque<ReadIndexRequest<S>>,
     /// Number of confirmed requests at the front.
     ready_cnt: usize,
@@ -205,13 +205,13 @@ impl<S> ReadIndexQueue<S> {
 
     /// The oldest request.
     #[cfg(feature = "sim")]
-    pub(crate) fn front(&self) -> Option<&ReadIndexRequest<S>> {
+    pub fn front(&self) -> Option<&ReadIndexRequest<S>> {
         self.reads.front()
     }
 
     /// Iterates over all reads with the ID of their request, the newest first.
     #[cfg(feature = "sim")]
-    pub(crate) fn newest_first(&self) -> impl Iterator<Item = (Uuid, &WaitingRead<S>)> {
+    pub fn newest_first(&self) -> impl Iterator<Item = (Uuid, &WaitingRead<S>)> {
         let reads = self.reads.iter().flat_map(|it| it.reads.iter().map(|read| (it.id, read)));
         reads.rev()
     }
