@@ -1,5 +1,15 @@
 //! An embedded multi-Raft key-value store whose linearizable read path is fully traced.
 //!
+//! A read passes five stages, and each is a span of that name.
+//!
+//! | stage | what happens | in |
+//! |---|---|---|
+//! | `async_snapshot` | [`RaftKv::async_snapshot`] accepts the read, and ends with its one response. | `raft_kv` |
+//! | `route` | If the caller's thread cannot serve it under a valid lease, it goes to the region's mailbox. | `local_reader`, `router` |
+//! | `propose` | A Raft thread takes it from there. | `peer/fsm`, `peer/propose` |
+//! | `inspect` | The peer checks its lease, and chooses a [`RequestPolicy`]: a lease read or ReadIndex. | `peer/read/inspect` |
+//! | `apply_reads` | Once a quorum has confirmed it and its index is applied, it gets an engine snapshot. | `peer/read/apply_reads` |
+//!
 //! The design follows TiKV's raftstore, on top of raft-rs. The key space is divided into regions,
 //! each a Raft group with a peer on several stores. The crate depends only on the `tracing` facade.
 //!
@@ -37,24 +47,12 @@
 //! The crate `raftlens-store-sim` runs a cluster in deterministic simulation, and checks histories for
 //! linearizability.
 //!
-//! # The path of a read
-//!
-//! 1. `raft_kv`: [`RaftKv::async_snapshot`] creates the request and its callback.
-//! 2. `local_reader`: the caller's thread validates the request against the region's read delegate,
-//!    takes an engine snapshot, reads the clock and checks the leader lease. If the lease is valid,
-//!    the read is done.
-//! 3. `router`: otherwise the request goes through the region's mailbox to a Raft thread.
-//! 4. `peer/fsm`, `peer/propose`, `peer/read/inspect`: the peer checks its own lease and chooses a
-//!    [`RequestPolicy`].
-//! 5. `peer/read/read_local` serves a lease read. `peer/read/read_index` starts a ReadIndex request,
-//!    to a quorum or from a follower to the leader, and the read waits in `peer/read/queue`.
-//! 6. `peer/step`, `peer/ready`: acknowledgements return through raft-rs.
-//! 7. `peer/read/apply_reads`, `peer/read/response_read`: a confirmed read is served once the peer
-//!    has applied far enough.
-//! 8. `raft_kv/record` records the mode, wait times and engine statistics on the read's span.
-//!
 //! # Other modules
 //!
+//! - `lease` is the leader lease. `local_reader` takes its snapshot, then reads the clock, then checks that.
+//! - `peer/read/read_local` serves a lease read. `peer/read/read_index` starts a ReadIndex request, whose
+//!   reads wait in `peer/read/queue` until `peer/step` and `peer/ready` bring the acknowledgements.
+//! - `raft_kv/record` records the mode, wait times and engine statistics on the read's span.
 //! - `peer/write` proposes writes, and `apply` executes committed entries.
 //! - `peer/region_change` and `apply` implement split, merge, membership change and log compaction.
 //!   `snapshot` transfers a region to a peer that cannot catch up from the log.
@@ -62,7 +60,8 @@
 //! - `store` drives the sans-IO peers on threads.
 //! - `trace/spans` lists all spans and attributes.
 //!
-//! Comments cite safety rules by ID, such as L1, T4 or X1. `READ_PATH.md` defines them.
+//! Comments cite safety rules by ID, such as L1, T4 or X1. `READ_PATH.md` defines them. The condition of a
+//! rule is a function that says why it is needed, and opens with a `fail_point!` for the simulator.
 
 #![allow(
     clippy::useless_conversion,

@@ -5,13 +5,20 @@
 //! `sim/tests/sim/rules` has a scripted scenario for each, and `mutants.rs` beside it also searches for
 //! the failure with random seeds.
 
-/// Calls a method of `$owner` that adds a deliberate bug, if a simulation has disabled `$rule`.
-/// Returns its result, or `None` in a running store.
+/// Adds a deliberate bug if a simulation has disabled `$rule`. In a running store it does nothing.
 ///
-/// Most rules only guard a step, with [`Rules::holds`]. Those whose absence needs code of its own have
-/// it in a module `mutations`, away from the path that a reader follows. Charts of the source leave out
-/// a fail point, as they do in TiKV.
+/// - `fail_point!(self.rules, T4 => return true)` opens the function that has the condition or the step of a
+///   rule. The rest of that function, and its callers, are the protocol.
+/// - `fail_point!(self, L1, time_of_ack, ctx)` calls a bug that needs code of its own, in a module `mutations`.
+///   It returns the result of that method, or `None`.
+///
+/// Charts of the source leave out a fail point, as they do in TiKV.
 macro_rules! fail_point {
+    ($rules:expr, $rule:ident => $bug:expr) => {
+        if !$rules.holds($crate::rules::Rule::$rule) {
+            $bug;
+        }
+    };
     ($owner:expr, $rule:ident, $mutation:ident $(, $argument:expr)*) => {
         (!$owner.rules.holds($crate::rules::Rule::$rule)).then(|| $owner.$mutation($($argument),*))
     };

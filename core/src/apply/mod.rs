@@ -32,7 +32,7 @@ use crate::request::checks::{
     check_flashback_for_range_change, check_flashback_state, check_mutations,
 };
 use crate::request::{CommandOrigin, LogCommand};
-use crate::rules::{Rule, Rules};
+use crate::rules::{Rules, fail_point};
 
 pub(crate) use self::change_peers::{change_peers, conf_change};
 pub(crate) use self::merge::check_neighbours;
@@ -233,11 +233,7 @@ fn apply_entries<E: Engine>(
     let has_data = !region.peer(peer_id).is_some_and(|peer| peer.is_witness);
     let (batch, changes) = (WriteBatch::default(), Vec::new());
     let mut ctx = ApplyContext { region: Arc::new(region), merging, taken, batch, changes };
-    // Existing state of a region that this split creates is newer than the split (rule M8).
-    let is_known = |region| match rules.holds(Rule::M8) {
-        true => Ok(load_region_state(engine, region)?.is_some()),
-        false => Ok(false),
-    };
+    let is_known = |region| has_newer_state(engine, region, rules);
     let mut results = Vec::with_capacity(entries.len());
     let (mut applied_index, mut applied_term) = (0, 0);
     for entry in entries {
@@ -261,6 +257,13 @@ fn apply_entries<E: Engine>(
         changes: ctx.changes,
         applying: None,
     }))
+}
+
+/// Whether the store already has the state of a region that a split creates. That state came by a snapshot,
+/// and is newer than the split, so the split must not overwrite it (rule M8).
+fn has_newer_state<E: Engine>(engine: &E, region: RegionId, rules: Rules) -> Result<bool, Error> {
+    fail_point!(rules, M8 => return Ok(false));
+    Ok(load_region_state(engine, region)?.is_some())
 }
 
 /// Whether this store has or had a peer of a region.

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use crate::rules::{Rules, fail_point};
+
 /// The consistency of leader reads relative to replica reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum Consistency {
@@ -161,6 +163,13 @@ impl Config {
     /// The minimum election timeout.
     pub fn election_timeout(&self) -> Duration {
         self.base_tick * u32::try_from(self.election_ticks).unwrap_or(u32::MAX)
+    }
+
+    /// Whether a leader's read waits until all that is committed is applied. A follower may already have
+    /// returned a write that the leader has not applied, and a later read must not miss it (rule X1).
+    pub(crate) fn awaits_commit_index(&self, rules: Rules) -> bool {
+        fail_point!(rules, X1 => return false);
+        self.consistency == Consistency::Strict
     }
 
     /// A hash of the settings that must be equal on all stores (rule L16). A voter with a shorter

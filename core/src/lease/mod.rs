@@ -17,7 +17,7 @@ use std::time::Duration;
 use crate::clock::{Clock, Instant};
 use crate::lease::remote::RemoteLease;
 use crate::lease::state::{LeaseState, RenewedBy};
-use crate::rules::{Rule, Rules};
+use crate::rules::{Rules, fail_point};
 use crate::trace::spans::{case, enter_function, function_span, variable};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,15 +88,14 @@ impl Lease {
 
     /// Renews the lease from the send time of the acknowledged message.
     ///
-    /// Only a message sent after the lease became suspect makes it valid again (rule L5). The
-    /// suspect bound lies one lease after that moment, so an earlier renewal cannot exceed it.
+    /// Only a message sent after the lease became suspect makes it valid again (rule L5).
     pub fn renew(&mut self, send_at: Instant, by: RenewedBy) {
         let _span = enter_function!("renew", "Lease", "Lease::renew");
         let next = self.next_expired_time(send_at);
         let extends = match self.bound {
             None => true,
             Some(Bound::Valid(bound)) => next >= bound,
-            Some(Bound::Suspect(bound)) => next > bound || !self.rules.holds(Rule::L5b),
+            Some(Bound::Suspect(bound)) => self.ends_suspicion(next, bound),
         };
         if !extends {
             return;
@@ -114,6 +113,14 @@ impl Lease {
         }
     }
 
+    /// Whether a renewal until `next` is from a message that was sent after the lease became suspect. The
+    /// suspect bound lies one lease after that moment. An earlier message proves nothing, because a peer may
+    /// have been told to campaign since (rule L5).
+    fn ends_suspicion(&self, next: Instant, suspect_bound: Instant) -> bool {
+        fail_point!(self.rules, L5b => return true);
+        next > suspect_bound
+    }
+
     /// Publishes the current bound to the remote lease, which may lag after small renewals.
     pub(crate) fn refresh_remote(&mut self) {
         if let (Some(remote), Some(Bound::Valid(bound))) = (&self.remote, self.bound) {
@@ -125,10 +132,14 @@ impl Lease {
     /// Marks the lease suspect, because a message sent at `send_at` lets another peer campaign
     /// immediately (rule L6). Also expires the remote lease (rule L7).
     pub fn suspect(&mut self, send_at: Instant) {
-        if self.rules.holds(Rule::L7) {
-            self.expire_remote_lease();
-        }
+        self.stop_local_readers();
         self.bound = Some(Bound::Suspect(self.next_expired_time(send_at)));
+    }
+
+    /// Local readers see only the remote lease, which cannot be suspect, so it must expire (rule L7).
+    fn stop_local_readers(&mut self) {
+        fail_point!(self.rules, L7 => return);
+        self.expire_remote_lease();
     }
 
     /// The state of the lease at the clock's current time.
@@ -215,9 +226,14 @@ impl Lease {
         if let Some(remote) = &self.remote {
             remote.expire();
         }
-        if self.rules.holds(Rule::L10) {
-            self.remote = None;
-        }
+        self.forget_remote_lease();
+    }
+
+    /// A reader with an old delegate still holds the expired remote lease. A renewal must not revive it for
+    /// that reader, so the next one gets a new remote lease (rule L10).
+    fn forget_remote_lease(&mut self) {
+        fail_point!(self.rules, L10 => return);
+        self.remote = None;
     }
 }
 

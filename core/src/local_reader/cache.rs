@@ -14,7 +14,7 @@ use crate::local_reader::delegate::ReadDelegate;
 use crate::local_reader::reject::RejectReason;
 use crate::local_reader::snapshot_cache::{SnapCache, ThreadReadId};
 use crate::peer_storage::load_apply_state;
-use crate::rules::Rule;
+use crate::rules::fail_point;
 
 /// Capacity of one reader's delegate cache, in regions.
 const DELEGATES_MAX: usize = 1024;
@@ -89,9 +89,7 @@ impl<E: Engine> LocalReader<E> {
     /// The region's delegate: from the cache if it is current, otherwise from the store.
     pub(super) fn get_delegate(&self, region: RegionId) -> Option<Arc<ReadDelegate>> {
         let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
-        // A delegate whose source has changed is stale (rule S3).
-        let is_current =
-            |cached: &ReadDelegate| !cached.track_ver.any_new() || !self.rules.holds(Rule::S3);
+        let is_current = |cached: &ReadDelegate| self.is_current(cached);
         if let Some(delegate) = cache.delegates.find(region, is_current) {
             return Some(delegate);
         }
@@ -101,32 +99,27 @@ impl<E: Engine> LocalReader<E> {
         delegate
     }
 
-    /// The read ID of the previous batch. Always `None` unless rule S2 is disabled: a snapshot must
-    /// not outlive its batch.
-    pub(super) fn kept_read_id(&self) -> Option<ThreadReadId> {
-        if self.rules.holds(Rule::S2b) {
-            return None;
-        }
-        let cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
-        cache.snapshots.read_id().cloned()
+    /// Whether the peer has published no change since this copy was made. A stale delegate may have the range
+    /// and the lease of before a split or a step-down (rule S3).
+    fn is_current(&self, cached: &ReadDelegate) -> bool {
+        fail_point!(self.rules, S3 => return true);
+        !cached.track_ver.any_new()
     }
 
     /// The batch's snapshot, if it is valid for this region (rule S2).
     ///
-    /// The lease is checked against the time of the snapshot, which must not predate the delegate's
-    /// last change. Under strict consistency the snapshot must also contain every committed entry
-    /// of *this* region; it may have been taken for another one.
+    /// Under strict consistency the snapshot must also contain every committed entry of *this* region;
+    /// it may have been taken for another one.
     pub(super) fn cached_snapshot(
         &self,
         read_id: &ThreadReadId,
         delegate: &ReadDelegate,
     ) -> Option<(Arc<E::Snapshot>, Instant)> {
         let cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
-        let last_valid_ts =
-            if self.rules.holds(Rule::S2a) { delegate.last_valid_ts } else { Instant::default() };
-        let (snapshot, taken_at) = cache.snapshots.get(read_id, last_valid_ts)?;
+        let (snapshot, taken_at) =
+            cache.snapshots.get(read_id, self.oldest_valid_snapshot(delegate))?;
         drop(cache);
-        if self.config.consistency == Consistency::Strict && self.rules.holds(Rule::X1) {
+        if self.config.awaits_commit_index(self.rules) {
             let region = delegate.region.region_id();
             let state = load_apply_state(&*snapshot, region).ok().flatten()?;
             if !delegate.progress.commit_is_within(state.applied_index) {
@@ -136,11 +129,17 @@ impl<E: Engine> LocalReader<E> {
         Some((snapshot, taken_at))
     }
 
+    /// The time of the delegate's last change. The lease is checked against the time of the snapshot, so an
+    /// earlier snapshot would pass under a lease that began after it was taken (rule S2).
+    fn oldest_valid_snapshot(&self, delegate: &ReadDelegate) -> Instant {
+        fail_point!(self.rules, S2a => return Instant::default());
+        delegate.last_valid_ts
+    }
+
     /// Releases the batch's snapshot, which would otherwise keep the engine from dropping old
-    /// versions.
+    /// versions. A later request must not read it, because it may lack writes since (rule S2).
     pub(crate) fn release_snapshot_cache(&self) {
-        if self.rules.holds(Rule::S2b) {
-            self.cache.lock().unwrap_or_else(PoisonError::into_inner).snapshots.clear();
-        }
+        fail_point!(self.rules, S2b => return);
+        self.cache.lock().unwrap_or_else(PoisonError::into_inner).snapshots.clear();
     }
 }

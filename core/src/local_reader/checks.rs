@@ -12,15 +12,18 @@ use crate::local_reader::delegate::ReadDelegate;
 use crate::local_reader::reject::RejectReason;
 use crate::request::RaftCmdRequest;
 use crate::request::policy::{NotLocal, RequestInspector, RequestPolicy};
-use crate::rules::{Rule, Rules};
+use crate::rules::{Rules, fail_point};
 use crate::trace::spans::{enter_function, lean_stage_span};
 
 /// [`RequestInspector`] over a read delegate.
 struct Inspector<'a>(&'a ReadDelegate, Rules);
 
 impl RequestInspector for Inspector<'_> {
+    /// Until an entry of the term is applied, the data may lack writes that the previous leader
+    /// acknowledged (rule T1).
     fn has_applied_to_current_term(&mut self) -> bool {
-        self.0.applied_term == self.0.term || !self.1.holds(Rule::T1)
+        fail_point!(self.1, T1 => return true);
+        self.0.applied_term == self.0.term
     }
 
     fn inspect_lease(&mut self) -> LeaseState {

@@ -33,7 +33,7 @@ use crate::request::{RaftCmdRequest, ReadCommand};
 use crate::router::RaftRouter;
 use crate::router::mailbox::TrySendError;
 use crate::router::message::{CasualMessage, PeerMsg};
-use crate::rules::{Rule, Rules, fail_point};
+use crate::rules::{Rules, fail_point};
 use crate::trace::spans::{enter_function, record, round_span};
 
 /// State shared by all local readers of a store.
@@ -231,7 +231,7 @@ impl<E: Engine> LocalReader<E> {
         delegate: &ReadDelegate,
         lease_was_valid: bool,
     ) -> Result<(), NotHere> {
-        let strict = self.config.consistency == Consistency::Strict && self.rules.holds(Rule::X1);
+        let strict = self.config.awaits_commit_index(self.rules);
         // Rule X1. Checked before the snapshot, which then contains every write that any node has
         // returned so far.
         let must_wait_for_apply = strict && !delegate.progress.has_applied_all();
@@ -268,7 +268,7 @@ impl<E: Engine> LocalReader<E> {
     ) -> SnapshotInLease<E::Snapshot> {
         let _span = enter_function!("take_snapshot", "LocalReader", "LocalReader::take_snapshot");
         let before = self.clock.monotonic_raw_now();
-        let kept = self.kept_read_id();
+        let kept = fail_point!(self, S2b, kept_read_id).flatten();
         let read_id = kept.as_ref().or(read_id);
         if let Some((snapshot, taken_at)) =
             read_id.and_then(|id| self.cached_snapshot(id, delegate))

@@ -1,8 +1,9 @@
-//! The deliberate bug of the local reader, which runs only in a simulation that has disabled its rule.
+//! The deliberate bugs of the local reader, which run only in a simulation that has disabled their rule.
 
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 
 use super::delegate::ReadDelegate;
+use super::snapshot_cache::ThreadReadId;
 use super::{LocalReader, NotHere};
 use crate::engine::Engine;
 
@@ -11,5 +12,11 @@ impl<E: Engine> LocalReader<E> {
     pub(super) fn check_lease_early(&self, found: &Result<Arc<ReadDelegate>, NotHere>) -> bool {
         let Ok(delegate) = found else { return false };
         delegate.is_in_leader_lease(self.clock.monotonic_raw_now()).is_ok()
+    }
+
+    /// Without rule S2b, a read uses the snapshot of the previous batch. Returns the read ID of that.
+    pub(super) fn kept_read_id(&self) -> Option<ThreadReadId> {
+        let cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
+        cache.snapshots.read_id().cloned()
     }
 }

@@ -25,7 +25,7 @@ use crate::request::region_snapshot::{RegionSnapshot, check_key_in_region};
 use crate::request::{RaftCmdRequest, ReadCommand};
 use crate::router::message::{CasualMessage, ClusterTag, RaftMessage};
 use crate::router::message_checks::RefusedMessages;
-use crate::rules::{Rule, Rules};
+use crate::rules::{Rules, fail_point};
 use crate::trace::context::Tracer;
 use crate::trace::spans::{case, enter_function};
 use crate::trace::thread_log::{ThreadLog, Work};
@@ -176,7 +176,8 @@ impl<E: Engine> PollContext<E> {
 
     /// Whether a lease from before the restart may still rely on this store not voting (rule L15).
     pub(crate) fn maybe_in_unsafe_vote_period(&self) -> bool {
-        self.rules.holds(Rule::L15) && self.monotonic_raw_now() < self.votes_from
+        fail_point!(self.rules, L15 => return false);
+        self.monotonic_raw_now() < self.votes_from
     }
 
     /// Reads the current state of the engine. It adds the engine time to `waits`. A `ReadIndex`
@@ -214,14 +215,19 @@ impl<E: Engine> PollContext<E> {
         waits: &mut ReadWaits,
     ) -> Result<ReadValue<E::Snapshot>, Error> {
         let _span = enter_function!("get_value", "PollContext", "PollContext::get_value");
-        if self.rules.holds(Rule::S5) {
-            check_key_in_region(key, region)?;
-        }
+        self.check_key(key, region)?;
         let before = self.monotonic_raw_now();
         let (found, usage) =
             self.engine.measure(Care::Counts, |engine| engine.get(Family::Data, key));
         (waits.engine, waits.usage) = (self.monotonic_raw_now().saturating_since(before), usage);
         Ok(ReadValue::Value(found?))
+    }
+
+    /// The engine holds all regions of the store, but this peer's lease and read index say nothing about a key
+    /// that has left its range (rule S5).
+    fn check_key(&self, key: &[u8], region: &Region) -> Result<(), Error> {
+        fail_point!(self.rules, S5 => return Ok(()));
+        check_key_in_region(key, region)
     }
 
     /// Takes a snapshot of the region.

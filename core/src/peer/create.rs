@@ -74,14 +74,12 @@ pub(crate) fn create_peer<E: Engine>(
 
     let seed = ctx.next_seed();
     let Some(mut fsm) = load_peer(ctx, &state, seed)? else { return Ok(None) };
-    if resident != Resident::Absent && ctx.rules.holds(Rule::L15) {
-        fsm.peer.election_waits.vote_ticks = ctx.config.election_ticks;
+    if resident != Resident::Absent {
+        fsm.peer.keep_forgotten_promise(ctx);
     }
 
-    // The parent's leader may not have applied the split, and then still serves these keys under
-    // its lease. That lease began before the split was committed (rules L11, M10).
-    if !creation.campaigns && ctx.rules.holds(Rule::M10) {
-        fsm.peer.election_waits.campaign_ticks = ctx.config.election_ticks;
+    if !creation.campaigns {
+        fsm.peer.await_lease_of_parent(ctx);
     }
     Ok(Some(fsm))
 }

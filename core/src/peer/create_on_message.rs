@@ -14,7 +14,7 @@ use crate::peer_storage::{PeerStorage, load_region_state};
 use crate::region::Region;
 use crate::router::message::{CasualMessage, Payload, RaftMessage};
 use crate::router::message_checks::RefusedMessage;
-use crate::rules::Rule;
+use crate::rules::fail_point;
 
 /// Why a message for an unknown region is dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -115,10 +115,10 @@ fn try_create<E: Engine>(
 }
 
 /// Whether `other` is being merged into `target`, so that the target's snapshot may replace it.
+/// Any other region could still apply data that no other store has (rule M7).
 fn is_source_of<E: Engine>(ctx: &PollContext<E>, other: &Region, target: &Region) -> bool {
-    if !ctx.rules.holds(Rule::M7) {
-        return target.supersedes(other);
-    }
+    fail_point!(ctx.rules, M7 => return target.supersedes(other));
+
     let state = load_region_state(&ctx.engine, other.region_id());
     let merging = state.ok().flatten().and_then(|state| state.merging);
     merging.is_some_and(|merging| merging.target.id == target.id)

@@ -16,7 +16,7 @@ use raft::{CAMPAIGN_TRANSFER, INVALID_ID};
 use crate::engine::Engine;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
-use crate::rules::Rule;
+use crate::rules::fail_point;
 use crate::trace::spans::enter_function;
 
 /// The waits of a peer on which a lease may rely, in ticks.
@@ -45,15 +45,33 @@ impl<E: Engine> Peer<E> {
                 kind,
                 MessageType::MsgAppend | MessageType::MsgHeartbeat | MessageType::MsgSnapshot
             );
-        if is_from_leader && self.rules.holds(Rule::L13) {
-            self.election_waits.vote_ticks = self.raft_group.raft.election_timeout();
+        if is_from_leader {
+            self.promise_no_vote();
         }
 
-        // Simulates raft-rs alone, where a transfer ends the promise.
-        let is_transfer = kind == MessageType::MsgTimeoutNow || is_transfer_vote(message);
-        if is_transfer && !self.rules.holds(Rule::L18) {
-            self.election_waits.vote_ticks = 0;
-        }
+        fail_point!(self, L18, end_promise_on_transfer, message);
+    }
+
+    /// Grants no vote for one election timeout. The leader's lease rests on this: while a quorum withholds its
+    /// votes, no other leader can be elected (rule L13).
+    fn promise_no_vote(&mut self) {
+        fail_point!(self.rules, L13 => return);
+        self.election_waits.vote_ticks = self.raft_group.raft.election_timeout();
+    }
+
+    /// The peer that this one replaces may have promised not to vote, and a promise is not persisted. So this
+    /// one grants no vote for one election timeout (rule L15).
+    pub(super) fn keep_forgotten_promise(&mut self, ctx: &PollContext<E>) {
+        fail_point!(self.rules, L15 => return);
+        self.election_waits.vote_ticks = ctx.config.election_ticks;
+    }
+
+    /// Does not campaign for one election timeout after a split. The parent's leader may not have applied the
+    /// split, and then still serves these keys under its lease. That lease began before the split was committed
+    /// (rules L11, M10).
+    pub(super) fn await_lease_of_parent(&mut self, ctx: &PollContext<E>) {
+        fail_point!(self.rules, M10 => return);
+        self.election_waits.campaign_ticks = ctx.config.election_ticks;
     }
 
     /// Whether a lease may rely on this peer not voting, whatever raft-rs remembers (rules L13,
@@ -93,11 +111,14 @@ impl<E: Engine> Peer<E> {
     fn ignores_timeout_now(&self, message: &Message) -> bool {
         let _span = enter_function!("ignores_timeout_now", "Peer", "Peer::ignores_timeout_now");
 
-        // A leader appends nothing during a transfer. A later entry means that the transfer was
-        // abandoned, and that entry may have renewed the lease (rule L19).
-        let is_overtaken = self.raft_group.raft.raft_log.last_index() > message.index
-            && self.rules.holds(Rule::L19);
-        is_overtaken || !self.is_log_ready_for_election()
+        self.is_overtaken(message) || !self.is_log_ready_for_election()
+    }
+
+    /// Whether an entry has arrived since a `MsgTimeoutNow` was sent. A leader appends nothing during a
+    /// transfer, so the transfer was abandoned, and that entry may have renewed the lease (rule L19).
+    fn is_overtaken(&self, timeout_now: &Message) -> bool {
+        fail_point!(self.rules, L19 => return false);
+        self.raft_group.raft.raft_log.last_index() > timeout_now.index
     }
 
     /// Whether the log allows a campaign, and so a tick, which may start one.
@@ -128,10 +149,7 @@ impl<E: Engine> Peer<E> {
     pub fn may_campaign(&self, ctx: &PollContext<E>) -> bool {
         let raft = &self.raft_group.raft;
 
-        // raft-rs would elect a learner, and let it confirm reads alone if there is one voter (rule
-        // L20).
-        let is_voter = raft.promotable() || !self.rules.holds(Rule::L20);
-        if !is_voter || !self.is_initialized() || !self.is_log_ready_for_election() {
+        if !self.is_electable() || !self.is_initialized() || !self.is_log_ready_for_election() {
             return false;
         }
 
@@ -142,6 +160,13 @@ impl<E: Engine> Peer<E> {
 
         // The voters of a new region have promised nothing to the parent's leader (rule M10).
         self.election_waits.campaign_ticks == 0
+    }
+
+    /// Whether this peer is a voter. raft-rs would elect a learner, and let it confirm reads alone if there is
+    /// one voter (rule L20).
+    fn is_electable(&self) -> bool {
+        fail_point!(self.rules, L20 => return true);
+        self.raft_group.raft.promotable()
     }
 
     /// Whether this peer would now vote for a candidate with a complete log, outside a transfer.

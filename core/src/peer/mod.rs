@@ -69,7 +69,7 @@ use crate::peer::write_spans::{TracedAppend, TracedWrite};
 use crate::peer_storage::{ApplyState, PeerStorage};
 use crate::region::{PeerMeta, Region};
 use crate::request::callback::RaftCommand;
-use crate::rules::{Rule, Rules};
+use crate::rules::{Rules, fail_point};
 use crate::trace::context::TraceContext;
 
 /// A write that waits for its log entry to be applied.
@@ -286,24 +286,11 @@ impl<E: Engine> Peer<E> {
         seed: u64,
     ) -> Result<Self, Error> {
         let (config, rules) = (&ctx.config, ctx.rules);
-        // The configured lease has been validated against the election timeout (rule L2).
-        let max_lease =
-            if rules.holds(Rule::L2) { config.max_leader_lease } else { config.election_timeout() };
+        let max_lease = max_lease(config, rules);
         let mut rng = SmallRng::seed_from_u64(seed ^ meta.id);
         let election_timeout_ticks = random_election_timeout(&mut rng, config, rules);
         let applied_index = storage.applied_index();
-        let raft_config = raft::Config {
-            // Rule L13. Without it voters vote at any time, and there is no lease (rule L14).
-            check_quorum: rules.holds(Rule::L13),
-            ..raft_config(&meta, applied_index, config)
-        };
-        let raft_config = if rules.holds(Rule::L16) {
-            raft_config
-        } else {
-            // This timeout decides how long a voter withholds its vote.
-            let election_tick = config.election_ticks / 2;
-            raft::Config { election_tick, min_election_tick: election_tick, ..raft_config }
-        };
+        let raft_config = raft_config(&meta, applied_index, config, rules);
         let progress = Arc::new(ReadProgress::default());
         progress.set_applied(applied_index);
         let (region, commit) = (Arc::clone(storage.region()), storage.commit_index());
@@ -352,7 +339,7 @@ impl<E: Engine> Peer<E> {
             election_timeout_ticks,
             last_term_and_role,
             rules,
-            strict: config.consistency == Consistency::Strict && rules.holds(Rule::X1),
+            strict: config.awaits_commit_index(rules),
         })
     }
 
@@ -484,22 +471,41 @@ impl<E: Engine> Peer<E> {
 
 /// The range of election timeouts, in ticks: one to two times the configured one (rule L16).
 fn election_timeouts(config: &Config, rules: Rules) -> std::ops::Range<usize> {
-    let ticks = config.election_ticks;
-    let min = if rules.holds(Rule::L16) { ticks } else { ticks / 2 };
-    min..ticks * 2
+    min_election_ticks(config, rules)..config.election_ticks * 2
+}
+
+/// The time for which a voter withholds its vote, in ticks. Leases are sized for the configured one, and
+/// would outlast a shorter one (rule L16).
+fn min_election_ticks(config: &Config, rules: Rules) -> usize {
+    fail_point!(rules, L16 => return config.election_ticks / 2);
+    config.election_ticks
+}
+
+/// The length of a lease. It was validated to end before any voter's promise does, also with drifting
+/// clocks (rule L2).
+fn max_lease(config: &Config, rules: Rules) -> std::time::Duration {
+    fail_point!(rules, L2 => return config.election_timeout());
+    config.max_leader_lease
+}
+
+/// The option `check_quorum` of raft-rs. Without it voters vote at any time, and there is no lease (rules
+/// L13, L14).
+fn voters_withhold_votes(rules: Rules) -> bool {
+    fail_point!(rules, L13 => return false);
+    true
 }
 
 fn random_election_timeout(rng: &mut SmallRng, config: &Config, rules: Rules) -> usize {
     rng.random_range(election_timeouts(config, rules))
 }
 
-fn raft_config(meta: &PeerMeta, applied: u64, config: &Config) -> raft::Config {
+fn raft_config(meta: &PeerMeta, applied: u64, config: &Config, rules: Rules) -> raft::Config {
+    let election_tick = min_election_ticks(config, rules);
     raft::Config {
         id: meta.id,
-        election_tick: config.election_ticks,
+        election_tick,
         heartbeat_tick: config.heartbeat_ticks,
-        // Never less than the configured timeout (rule L16).
-        min_election_tick: config.election_ticks,
+        min_election_tick: election_tick,
         max_election_tick: config.election_ticks * 2,
         applied,
         max_size_per_msg: 1024 * 1024,
@@ -507,6 +513,7 @@ fn raft_config(meta: &PeerMeta, applied: u64, config: &Config) -> raft::Config {
         max_uncommitted_size: 64 << 20,
         max_inflight_msgs: 256,
         pre_vote: true,
+        check_quorum: voters_withhold_votes(rules),
         ..raft::Config::default()
     }
 }

@@ -11,8 +11,9 @@ use crate::ids::RegionId;
 use crate::lease::state::RenewedBy;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
+use crate::peer::election::is_transfer_vote;
 use crate::peer::read::queue::{Confirmation, ReadIndexRequest};
-use crate::peer_storage::{RegionState, TombstoneReason, put_region_state};
+use crate::peer_storage::{MergeStatus, RegionState, TombstoneReason, put_region_state};
 use crate::region::{PeerMeta, PeerRole};
 
 impl<E: Engine> Peer<E> {
@@ -65,6 +66,13 @@ impl<E: Engine> Peer<E> {
         }
     }
 
+    /// Without rule L18, a transfer ends a voter's promise, as it does in raft-rs alone.
+    pub(super) fn end_promise_on_transfer(&mut self, message: &Message) {
+        if message.get_msg_type() == MessageType::MsgTimeoutNow || is_transfer_vote(message) {
+            self.election_waits.vote_ticks = 0;
+        }
+    }
+
     /// Without rule B5, a renewal by ReadIndex counts from the last read of the batch.
     pub(super) fn time_of_last_join(&self, request: &ReadIndexRequest<E::Snapshot>) -> Instant {
         request.reads.last().map_or(request.propose_time, |read| read.joined_at)
@@ -84,6 +92,16 @@ impl<E: Engine> Peer<E> {
         for Entry { index, term, .. } in entries {
             self.answer_write(ctx, Applied { index: *index, term: *term, result: Ok(()) }, None);
         }
+    }
+
+    /// Without rule M6, a merge is rolled back on a store that has no peer of its target.
+    pub(super) fn reject_without_target(&self, has_target: bool) -> Option<MergeStatus> {
+        (!has_target).then_some(MergeStatus::Rejected)
+    }
+
+    /// Without rule F1, a former peer of a merged region counts as gone, and is never probed.
+    pub(super) fn assume_gone(&mut self, source: RegionId, peer: &PeerMeta) {
+        self.merging.gone.insert((source, peer.store()));
     }
 
     /// Without rule M7, a merge source is destroyed before the snapshot that replaces it is installed.

@@ -13,7 +13,7 @@ use crate::lease::state::RenewedBy;
 use crate::local_reader::delegate::Progress;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
-use crate::rules::{Rule, fail_point};
+use crate::rules::fail_point;
 use crate::trace::context::HandOver;
 use crate::trace::spans::{continued_span, enter_function, record};
 use crate::trace::thread_log::Work;
@@ -106,31 +106,35 @@ impl<E: Engine> Peer<E> {
         if role == StateRole::Leader {
             self.publish(ctx, Progress::Term(self.term()));
             self.publish(ctx, Progress::AppliedTerm(self.storage().applied_index_term()));
-            // Start the lease before this term's no-op is sent, so that every voter's timeout
-            // starts later (rule L12). It is unusable until an entry of the term is applied (rule
-            // T1).
-            if self.rules.holds(Rule::L12) {
-                let now = ctx.monotonic_raw_now();
-                self.maybe_renew_leader_lease(ctx, now, RenewedBy::Election);
-            }
+            self.start_first_lease(ctx);
             self.send_region_heartbeat(ctx);
         } else {
-            // Readers do not check the role; only the lease stops them (rule L8).
             if self.leader_lease.is_suspect() {
                 // A follower has no lease to be suspect.
                 self.publish(ctx, Progress::Suspect(false));
             }
-            if self.rules.holds(Rule::L8) {
-                self.leader_lease.expire();
-            }
+            self.give_up_lease();
         }
+    }
+
+    /// Starts the lease before this term's no-op is sent, so that every voter's timeout starts later (rule
+    /// L12). It is unusable until an entry of the term is applied (rule T1).
+    fn start_first_lease(&mut self, ctx: &PollContext<E>) {
+        fail_point!(self.rules, L12 => return);
+        let now = ctx.monotonic_raw_now();
+        self.maybe_renew_leader_lease(ctx, now, RenewedBy::Election);
+    }
+
+    /// A former leader may vote at once. Local readers do not check the role, so only the lease stops them
+    /// (rule L8).
+    fn give_up_lease(&mut self) {
+        fail_point!(self.rules, L8 => return);
+        self.leader_lease.expire();
     }
 
     /// Publishes the commit index before any message can reveal it to another node (rules M1, X1).
     fn on_commit_idx_changed(&mut self, ctx: &PollContext<E>, before: u64) {
-        if self.rules.holds(Rule::M1) {
-            self.note_committed_changes(ctx, before);
-        }
+        self.note_committed_changes(ctx, before);
         self.progress.set_commit(self.storage().commit_index());
     }
 
@@ -203,13 +207,16 @@ impl<E: Engine> Peer<E> {
     }
 
     pub(crate) fn set_region(&mut self, ctx: &PollContext<E>, region: Arc<crate::region::Region>) {
-        // The old lease must not admit readers that still hold the old region (rule M4).
-        if self.rules.holds(Rule::M4) {
-            self.leader_lease.expire_remote_lease();
-        }
+        self.stop_readers_of_old_region();
         self.meta = region.peer(self.meta.peer_id()).copied().unwrap_or(self.meta);
         self.senders.retain(|id, _| region.peer(crate::ids::PeerId(*id)).is_none());
         self.raft_group.mut_store().set_region(Arc::clone(&region), self.meta.is_witness);
         self.publish(ctx, Progress::Region(region));
+    }
+
+    /// The old lease must not admit readers that still hold the old region (rule M4).
+    fn stop_readers_of_old_region(&mut self) {
+        fail_point!(self.rules, M4 => return);
+        self.leader_lease.expire_remote_lease();
     }
 }

@@ -17,7 +17,7 @@ use crate::peer_storage::ApplyState;
 use crate::region::PeerMeta;
 use crate::router::message::{Kept, Payload, RaftMessage, acknowledged_read};
 use crate::router::message_checks::{Receiver, check_for_replica};
-use crate::rules::{Rule, fail_point};
+use crate::rules::fail_point;
 use crate::trace::context::{HandOver, TraceContext};
 use crate::trace::spans::{case, continued_span};
 use crate::trace::thread_log::WaitParts;
@@ -113,14 +113,19 @@ impl<E: Engine> Peer<E> {
         self.silent_ticks = 0;
         self.clear_orphan_mark(ctx);
 
-        // The sender may be a new member, even the leader, and needs responses (rule F2).
-        let is_unknown = self.region().peer(message.from.peer_id()).is_none();
-        if is_unknown && (!self.is_initialized() || self.rules.holds(Rule::F2)) {
+        if self.is_new_sender(message) {
             self.senders.insert(message.from.id, message.from);
         }
 
         self.wake_for(ctx, message);
         true
+    }
+
+    /// Whether a message is from a peer that is not known as a member. It may be a new one, even the leader,
+    /// and without responses the group would make no progress (rule F2).
+    fn is_new_sender(&self, message: &RaftMessage) -> bool {
+        fail_point!(self.rules, F2 => return !self.is_initialized() && self.region().peer(message.from.peer_id()).is_none());
+        self.region().peer(message.from.peer_id()).is_none()
     }
 
     /// Creates the span in which a traced message is stepped. Its waits and its quorum are recorded later.
@@ -219,19 +224,13 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Answers a follower's `MsgReadIndex` from the lease, without a heartbeat round (rule P13).
-    /// Requires a valid lease and a committed entry of this term. The storage's commit index is
-    /// both checked and returned (rules T2, T3).
+    /// Answers a follower's `MsgReadIndex` from the lease, without a heartbeat round.
     fn answer_from_lease(&mut self, ctx: &mut PollContext<E>, message: &Message) -> bool {
-        let is_valid = |peer: &mut Self| peer.inspect_lease(ctx) == LeaseState::Valid;
-        if !self.is_leader() || (self.rules.holds(Rule::P13) && !is_valid(self)) {
+        if !self.is_leader() || !self.has_valid_lease(ctx) {
             return false;
         }
         let commit = self.storage().commit_index();
-        // The commit index in raft-rs can be ahead of the index that is returned (rule T3).
-        let in_term = self.storage().term(commit).ok() == Some(self.term());
-        let in_term = fail_point!(self, T3a, is_raft_commit_in_term).unwrap_or(in_term);
-        if !in_term && self.rules.holds(Rule::T2) {
+        if !self.is_in_current_term(commit) {
             return false;
         }
         let Some(to) = self.region().peer(PeerId(message.from)).copied() else { return true };
@@ -247,6 +246,22 @@ impl<E: Engine> Peer<E> {
         response.from_lease = true;
         ctx.effects.messages.push(response);
         true
+    }
+
+    /// Only the lease proves, without a heartbeat round, that no other leader has a higher commit index (rule
+    /// P13).
+    fn has_valid_lease(&mut self, ctx: &PollContext<E>) -> bool {
+        fail_point!(self.rules, P13 => return true);
+        self.inspect_lease(ctx) == LeaseState::Valid
+    }
+
+    /// Whether the commit index is that of an entry of this term. Until then it may be behind what the previous
+    /// leader committed (rule T2). The index that is returned is checked, because the one in raft-rs can be
+    /// ahead of it (rule T3).
+    fn is_in_current_term(&self, commit: u64) -> bool {
+        fail_point!(self.rules, T2 => return true);
+        let in_term = self.storage().term(commit).ok() == Some(self.term());
+        fail_point!(self, T3a, is_raft_commit_in_term).unwrap_or(in_term)
     }
 
     /// Sends the outgoing messages of raft-rs.
@@ -289,15 +304,18 @@ impl<E: Engine> Peer<E> {
         );
         let _entered = span.enter();
 
-        // Its receiver campaigns and voters grant their votes immediately, so the lease must be suspect
-        // before it is sent (rule L6).
-        if self.rules.holds(Rule::L6) {
-            self.suspect_lease(ctx);
-        }
+        self.suspect_lease_for_transfer(ctx);
 
         // Only an entry beyond this index can make the lease valid again (rule L19).
         message.index = self.raft_group.raft.raft_log.last_index();
         ctx.tracer.context_of(&span)
+    }
+
+    /// The receiver of `MsgTimeoutNow` campaigns, and voters grant their votes immediately, so the lease must
+    /// be suspect before it is sent (rule L6).
+    fn suspect_lease_for_transfer(&mut self, ctx: &PollContext<E>) {
+        fail_point!(self.rules, L6 => return);
+        self.suspect_lease(ctx);
     }
 
     fn raft_message(

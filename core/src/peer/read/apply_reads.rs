@@ -9,7 +9,7 @@ use crate::peer::context::PollContext;
 use crate::peer::read::queue::{Confirmation, PENDING_READS, ReadIndexRequest};
 use crate::peer::read::read_index::read_id;
 use crate::peer::{HeadOfLine, Peer};
-use crate::rules::{Rule, fail_point};
+use crate::rules::fail_point;
 use crate::trace::context::{HandOver, TraceContext};
 use crate::trace::spans::{data, enter_function, function_span, stage_span};
 
@@ -113,13 +113,20 @@ impl<E: Engine> Peer<E> {
         if has_confirmed {
             self.begin_apply_waits(ctx, now);
         }
-        if role_changed && self.rules.holds(Rule::T9) {
-            let (region, term) = (self.region_id(), self.term());
-            self.pending_reads.clear_uncommitted_on_role_change(region, term);
+        if role_changed {
+            self.fail_unconfirmed_reads();
         }
         if let Some(propose_time) = renewed_at {
             self.renew_lease_by_read(ctx, propose_time);
         }
+    }
+
+    /// After a role change, no leader will confirm the requests of the old role, so their reads would wait
+    /// forever (rule T9).
+    fn fail_unconfirmed_reads(&mut self) {
+        fail_point!(self.rules, T9 => return);
+        let (region, term) = (self.region_id(), self.term());
+        self.pending_reads.clear_uncommitted_on_role_change(region, term);
     }
 
     /// Starts the apply wait of each read that was confirmed at `now`, and is still queued.
@@ -195,18 +202,24 @@ impl<E: Engine> Peer<E> {
     /// Whether the leader has applied an entry of its term, and any index that it must await, with
     /// no split or merge in progress.
     ///
-    /// That entry ensures that the data contains every write acknowledged by earlier leaders (rule
-    /// T4). The leader acknowledges its own writes only after applying them (rule T5), so it need
-    /// not wait for the read index. Under strict consistency it does wait, because a follower may
-    /// have returned a write that is not acknowledged yet (rule X1).
+    /// The leader acknowledges its own writes only after applying them (rule T5), so it need not wait
+    /// for the read index. Under strict consistency it does wait, because a follower may have returned
+    /// a write that is not acknowledged yet (rule X1).
     fn ready_to_handle_read(&self, read: &ReadIndexRequest<E::Snapshot>) -> bool {
         let _span =
             enter_function!("ready_to_handle_read", "Peer/leader", "Peer::ready_to_handle_read");
         let storage = self.storage();
-        let in_term = storage.applied_index_term() == self.term() || !self.rules.holds(Rule::T4);
+        let in_term = self.has_writes_of_earlier_leaders();
         let has_applied =
             read.required_index().is_some_and(|index| storage.applied_index() >= index);
         in_term && !self.is_splitting() && !self.is_merging() && (!self.strict || has_applied)
+    }
+
+    /// Whether an entry of this term is applied. The log is applied in order, so the data then has every write
+    /// that an earlier leader acknowledged (rule T4).
+    fn has_writes_of_earlier_leaders(&self) -> bool {
+        fail_point!(self.rules, T4 => return true);
+        self.storage().applied_index_term() == self.term()
     }
 
     /// Responds to a follower's or learner's confirmed reads, up to its applied index.
@@ -231,8 +244,7 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Whether this follower has applied the read index, with no merge or snapshot in progress. See
-    /// rules T6, P2 and P3.
+    /// Whether this follower has applied the read index, with no merge or snapshot in progress.
     fn ready_to_handle_unsafe_replica_read(&self, read: &ReadIndexRequest<E::Snapshot>) -> bool {
         let _span = enter_function!(
             "ready_to_handle_unsafe_replica_read",
@@ -240,17 +252,30 @@ impl<E: Engine> Peer<E> {
             "Peer::ready_to_handle_unsafe_replica_read"
         );
 
-        // The merge target may already serve this range on another store.
-        let is_merging = self.merging.prepared.is_some() && self.rules.holds(Rule::P2);
-
-        // The request may be from this peer's time as the leader, when later reads joined it (rule
-        // T17).
-        let read_index =
-            if self.rules.holds(Rule::T17) { read.required_index() } else { read.read_index };
-        let applied_index = self.storage().applied_index();
-        let has_applied =
-            read_index.is_some_and(|index| applied_index >= index || !self.rules.holds(Rule::T6));
+        let is_merging = self.has_applied_prepare_merge();
+        let has_applied = self.index_to_await(read).is_some_and(|index| self.has_applied(index));
         has_applied && !is_merging && !self.is_handling_snapshot()
+    }
+
+    /// The index that a follower must apply for a request. The request may be from this peer's time as the
+    /// leader, when later reads joined it with a higher commit index (rule T17).
+    fn index_to_await(&self, read: &ReadIndexRequest<E::Snapshot>) -> Option<u64> {
+        fail_point!(self.rules, T17 => return read.read_index);
+        read.required_index()
+    }
+
+    /// Whether a read index is applied. A follower's data may lag behind writes that the leader has
+    /// acknowledged (rule T6).
+    fn has_applied(&self, read_index: u64) -> bool {
+        fail_point!(self.rules, T6 => return true);
+        self.storage().applied_index() >= read_index
+    }
+
+    /// Whether the region is being merged away. Its target may already serve this range on another store (rule
+    /// P2).
+    fn has_applied_prepare_merge(&self) -> bool {
+        fail_point!(self.rules, P2 => return false);
+        self.merging.prepared.is_some()
     }
 }
 

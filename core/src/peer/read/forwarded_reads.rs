@@ -16,7 +16,7 @@ use crate::ids::PeerId;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
 use crate::router::message::Payload;
-use crate::rules::Rule;
+use crate::rules::fail_point;
 
 /// Limit on tracked requests, above what followers accumulate between two elections. Requests
 /// beyond it rely on the sender's retry.
@@ -45,13 +45,13 @@ impl ForwardedReads {
 
 impl<E: Engine> Peer<E> {
     /// Rejects a `MsgReadIndex` if this leader's region is being merged away, and returns whether it
-    /// did. The target's writes are in another log, so no index of this one covers them (rule M9).
+    /// did.
     pub(crate) fn refuse_read_index_if_merging(
         &self,
         ctx: &mut PollContext<E>,
         message: &Message,
     ) -> bool {
-        if !self.is_leader() || !self.is_merging() || !self.rules.holds(Rule::M9) {
+        if !self.leads_merge_source() {
             return false;
         }
 
@@ -60,6 +60,13 @@ impl<E: Engine> Peer<E> {
             self.refuse_read_index(ctx, message.from, context.to_vec());
         }
         true
+    }
+
+    /// Whether this peer leads a region that is being merged away. The target's writes are in another log, so
+    /// no index of this one covers them (rule M9).
+    fn leads_merge_source(&self) -> bool {
+        fail_point!(self.rules, M9 => return false);
+        self.is_leader() && self.is_merging()
     }
 
     /// Tracks a `MsgReadIndex`. Returns it if it should be stepped into raft-rs.

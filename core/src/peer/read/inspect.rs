@@ -9,7 +9,7 @@ use crate::peer::context::PollContext;
 use crate::peer::read::queue::ReadIndexRequest;
 use crate::request::policy::{RequestInspector, RequestPolicy, trace_policy};
 use crate::request::{Body, RaftCmdRequest, ReadCommand};
-use crate::rules::{Rule, Rules};
+use crate::rules::{Rules, fail_point};
 use crate::trace::spans::{enter_function, stage_span};
 
 /// [`RequestInspector`] over a peer.
@@ -73,14 +73,14 @@ impl<E: Engine> Peer<E> {
             "Peer",
             "Peer::has_applied_to_current_term"
         );
-        self.storage().applied_index_term() == self.term() || !self.rules.holds(Rule::T1)
+        fail_point!(self.rules, T1 => return true);
+        self.storage().applied_index_term() == self.term()
     }
 
-    /// The state of the lease. Unless this peer is the leader and `check_quorum` is on, voters may
-    /// vote at any time, so the lease is suspect regardless of its expiry (rule L14).
+    /// The state of the lease.
     pub(crate) fn inspect_lease(&mut self, ctx: &PollContext<E>) -> LeaseState {
         let _span = enter_function!("inspect_lease", "Peer", "Peer::inspect_lease");
-        let state = if self.in_lease() || !self.rules.holds(Rule::L14) {
+        let state = if self.in_lease() {
             let state = self.leader_lease.inspect(ctx.clock.0.as_ref());
             if state == LeaseState::Expired {
                 self.leader_lease.expire();
@@ -93,9 +93,11 @@ impl<E: Engine> Peer<E> {
         state
     }
 
-    /// Whether this peer leads, with `check_quorum` on.
+    /// Whether this peer leads, with `check_quorum` on. Otherwise voters may vote at any time, so the
+    /// lease is suspect regardless of its expiry (rule L14).
     fn in_lease(&self) -> bool {
         let _span = enter_function!("in_lease", "raft-rs", "Raft::in_lease");
+        fail_point!(self.rules, L14 => return true);
         self.raft_group.raft.in_lease()
     }
 }
@@ -103,9 +105,7 @@ impl<E: Engine> Peer<E> {
 /// A read may join a request that is younger than one lease, unless the lease is suspect.
 ///
 /// Joining relies on the lease argument: acknowledgements of `pending` prove that no other leader
-/// exists until one election timeout after it was proposed. So it must be younger than one lease
-/// (rule B1), and no peer may be able to campaign sooner (rule B2): an `Expired` lease allows
-/// joining, a `Suspect` one does not.
+/// exists until one election timeout after it was proposed.
 pub(crate) fn can_amend_read<S>(
     pending: &ReadIndexRequest<S>,
     lease: LeaseState,
@@ -114,7 +114,22 @@ pub(crate) fn can_amend_read<S>(
     rules: Rules,
 ) -> bool {
     let _span = enter_function!("can_amend_read", "Peer/if is_leader", "can_amend_read");
-    let is_suspect = lease == LeaseState::Suspect && rules.holds(Rule::B2);
-    let is_younger_than_lease = lease_end_of(pending.propose_time) > now || !rules.holds(Rule::B1);
+    let is_suspect = may_be_deposed_early(lease, rules);
+    let is_younger_than_lease =
+        proves_leadership_now(lease_end_of(pending.propose_time), now, rules);
     is_younger_than_lease && !is_suspect
+}
+
+/// Whether the acknowledgements of a request will still prove the leadership for a read that arrives `now`.
+/// After one lease, another leader may have taken a write (rule B1).
+fn proves_leadership_now(lease_end: Instant, now: Instant, rules: Rules) -> bool {
+    fail_point!(rules, B1 => return true);
+    lease_end > now
+}
+
+/// Whether a peer may be elected before its timeout, as in a transfer. An `Expired` lease allows joining, a
+/// `Suspect` one does not (rule B2).
+fn may_be_deposed_early(lease: LeaseState, rules: Rules) -> bool {
+    fail_point!(rules, B2 => return false);
+    lease == LeaseState::Suspect
 }

@@ -23,7 +23,7 @@ use crate::peer::{Peer, can_amend_read};
 use crate::region::PeerMeta;
 use crate::request::callback::RaftCommand;
 use crate::router::message::Payload;
-use crate::rules::{Rule, fail_point};
+use crate::rules::fail_point;
 use crate::trace::context::HandOver;
 use crate::trace::spans::{case, data, enter_function, function_span, variable};
 
@@ -173,10 +173,8 @@ impl<E: Engine> Peer<E> {
         let before = (self.pending_read_count(), self.ready_read_count());
         self.raft_read_index(id);
         let after = (self.pending_read_count(), self.ready_read_count());
-        let dropped_by_raft = before == after && self.is_leader() && self.rules.holds(Rule::T12);
+        let dropped_by_raft = self.has_dropped_request(before, after);
         if dropped_by_raft {
-            // raft-rs silently drops the request if no entry of the term is committed yet. Only the
-            // unchanged counts reveal that (rules T2, T12).
             self.message_traces.remove(id.as_bytes());
             let (region, term) = (self.region_id(), self.term());
             let reason = reason::NEW_LEADER;
@@ -257,13 +255,9 @@ impl<E: Engine> Peer<E> {
         ctx.effects.messages.push(message);
     }
 
-    /// Retries a follower's newest ReadIndex request after a timeout; the leader or the network may
-    /// have dropped it (rule P4).
+    /// Retries a follower's newest ReadIndex request after a timeout.
     pub(crate) fn retry_pending_reads(&mut self, ctx: &mut PollContext<E>) {
-        if self.is_leader() || self.raft_group.raft.leader_id == raft::INVALID_ID {
-            return;
-        }
-        if !self.rules.holds(Rule::P4) {
+        if !self.awaits_remote_leader() {
             return;
         }
         let retry_ticks = ctx.config.read_index_retry_ticks;
@@ -283,6 +277,21 @@ impl<E: Engine> Peer<E> {
             }
             self.raft_group.read_index(id.as_bytes().to_vec());
         }
+    }
+
+    /// Whether this peer's requests go to a leader on another store. That leader or the network may drop one,
+    /// and its reads would wait forever (rule P4).
+    fn awaits_remote_leader(&self) -> bool {
+        fail_point!(self.rules, P4 => return false);
+        !self.is_leader() && self.raft_group.raft.leader_id != raft::INVALID_ID
+    }
+
+    /// Whether raft-rs has dropped a ReadIndex request, given its counts of pending and ready ones. A leader
+    /// does so silently if no entry of its term is committed yet, and the read would get no response (rules T2,
+    /// T12).
+    fn has_dropped_request(&self, before: (usize, usize), after: (usize, usize)) -> bool {
+        fail_point!(self.rules, T12 => return false);
+        before == after && self.is_leader()
     }
 }
 

@@ -11,7 +11,7 @@ use crate::peer::{LaggingRead, Peer};
 use crate::request::RaftCmdRequest;
 use crate::request::callback::{RaftCommand, ReadMode, ReadResponse, ReadValue, ReadWaits};
 use crate::request::checks::check_region_epoch;
-use crate::rules::Rule;
+use crate::rules::fail_point;
 use crate::trace::context::HandOver;
 use crate::trace::spans::{enter_function, function_span, stage_span};
 
@@ -101,12 +101,15 @@ impl<E: Engine> Peer<E> {
         let region = Arc::clone(self.region());
         let mut waits = ReadWaits::default();
         let result: Result<ReadValue<E::Snapshot>, Error> =
-            if check_epoch && self.rules.holds(Rule::T15) {
-                check_region_epoch(&request.header, &region)
-            } else {
-                Ok(())
-            }
-            .and_then(|()| ctx.execute(request, &region, read_index, &mut waits));
+            if check_epoch { self.check_epoch_after_wait(request) } else { Ok(()) }
+                .and_then(|()| ctx.execute(request, &region, read_index, &mut waits));
         ReadResponse { result, term: self.term(), mode: None, waits, trace: None }
+    }
+
+    /// A read that has waited may have been overtaken by a split or a merge, after which this region no longer
+    /// has the range that the client asked for (rule T15).
+    fn check_epoch_after_wait(&self, request: &RaftCmdRequest) -> Result<(), Error> {
+        fail_point!(self.rules, T15 => return Ok(()));
+        check_region_epoch(&request.header, self.region())
     }
 }

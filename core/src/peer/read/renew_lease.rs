@@ -7,7 +7,7 @@ use crate::local_reader::delegate::Progress;
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
 use crate::peer::read::queue::PENDING_READS;
-use crate::rules::{Rule, fail_point};
+use crate::rules::fail_point;
 use crate::trace::context::HandOver;
 use crate::trace::spans::{continued_span, enter_function};
 
@@ -27,13 +27,20 @@ impl<E: Engine> Peer<E> {
         );
         let _entered = span.enter();
 
-        let is_suspect = self.leader_lease.is_suspect() && self.rules.holds(Rule::L5a);
+        let is_suspect = self.needs_entry_to_renew();
         if self.is_leader() && !is_suspect {
             self.maybe_renew_leader_lease(ctx, propose_time, RenewedBy::Read);
         }
     }
 
-    /// Renews and publishes the lease, except during a split, merge or flashback (rule L11).
+    /// Whether the lease is suspect. A heartbeat does not stop the peer that was told to campaign; only a new
+    /// entry does, since it leaves that peer's log behind (rule L5).
+    fn needs_entry_to_renew(&self) -> bool {
+        fail_point!(self.rules, L5a => return false);
+        self.leader_lease.is_suspect()
+    }
+
+    /// Renews and publishes the lease, except during a split, merge or flashback.
     pub(crate) fn maybe_renew_leader_lease(
         &mut self,
         ctx: &PollContext<E>,
@@ -42,8 +49,7 @@ impl<E: Engine> Peer<E> {
     ) {
         let _span =
             enter_function!("maybe_renew_leader_lease", "Peer", "Peer::maybe_renew_leader_lease");
-        let is_changing = self.is_splitting() || self.is_merging() || self.region().is_in_flashback;
-        if is_changing && self.rules.holds(Rule::L11) {
+        if self.is_changing_range() {
             return;
         }
         // Count from the send time, never from the acknowledgement (rule L1).
@@ -52,6 +58,13 @@ impl<E: Engine> Peer<E> {
         if let Some(remote) = self.leader_lease.maybe_new_remote_lease(self.term()) {
             self.publish(ctx, Progress::LeaderLease(remote));
         }
+    }
+
+    /// Whether a split, a merge or a flashback is in progress. Another region's leader may soon serve these
+    /// keys, and it waits only for the lease that this peer has now (rule L11).
+    fn is_changing_range(&self) -> bool {
+        fail_point!(self.rules, L11 => return false);
+        self.is_splitting() || self.is_merging() || self.region().is_in_flashback
     }
 
     /// Marks the lease suspect before sending a message that lets another peer campaign immediately

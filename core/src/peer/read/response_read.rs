@@ -7,9 +7,10 @@ use crate::peer::context::PollContext;
 use crate::peer::read::apply_reads::{apply_reads_span, record_apply};
 use crate::peer::read::queue::{ReadIndexRequest, WaitingRead};
 use crate::peer::read::read_index::split_wait;
+use crate::request::RaftCmdRequest;
 use crate::request::ReadCommand;
 use crate::request::callback::{RaftCommand, ReadMode};
-use crate::rules::Rule;
+use crate::rules::fail_point;
 use crate::trace::context::{HandOver, TraceContext};
 use crate::trace::spans::enter_function;
 
@@ -93,24 +94,19 @@ impl<E: Engine> Peer<E> {
         }
 
         let RaftCommand { request, callback, .. } = read.command;
-        let header = &request.header;
-        let allows_replica_read =
-            header.replica_read || matches!(request.read(), Some(ReadCommand::ReadIndex));
-        if replica_read && !allows_replica_read && self.rules.holds(Rule::T11) {
+        if replica_read && !self.allows_replica_read(&request) {
             let reason = reason::NOT_LEADER_ANY_MORE;
             let region = self.region_id();
             return callback.fail(Error::StaleCommand { region, reason }, self.term());
         }
-        // At least the commit index at the time the read joined (rule T16).
-        let joined_at = if self.rules.holds(Rule::T16) { read.joined_at_index } else { 0 };
-        let read_index = confirmed.index.max(joined_at);
+        let read_index = self.index_of_joined_read(confirmed.index, read.joined_at_index);
         let mode = if replica_read && confirmed.from_lease {
             ReadMode::ReplicaLease
         } else if replica_read {
             ReadMode::ReplicaQuorum
         } else if batched {
             ReadMode::ReadIndexBatched
-        } else if header.read_quorum {
+        } else if request.header.read_quorum {
             ReadMode::ReadQuorum
         } else {
             ReadMode::ReadIndex
@@ -124,5 +120,19 @@ impl<E: Engine> Peer<E> {
         response.trace = ctx.tracer.context_of(&span);
         span.record("read.mode", mode.as_str());
         callback.invoke_read(&mut response.into());
+    }
+
+    /// Whether a follower may serve a request. One that was sent to the leader relies on the leader's rules,
+    /// which this peer no longer follows (rule T11).
+    fn allows_replica_read(&self, request: &RaftCmdRequest) -> bool {
+        fail_point!(self.rules, T11 => return true);
+        request.header.replica_read || matches!(request.read(), Some(ReadCommand::ReadIndex))
+    }
+
+    /// The read index of a read: at least the commit index at its arrival. The request that it joined is older,
+    /// and its index may lack a write that ended in between (rule T16).
+    fn index_of_joined_read(&self, request_index: u64, joined_at_index: u64) -> u64 {
+        fail_point!(self.rules, T16 => return request_index);
+        request_index.max(joined_at_index)
     }
 }

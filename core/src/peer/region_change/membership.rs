@@ -9,13 +9,14 @@ use crate::apply::{ApplyTask, ApplyWork, DestroyTask, change_peers, conf_change}
 use crate::engine::Engine;
 use crate::error::Error;
 use crate::peer::context::PollContext;
+use crate::peer::region_change::stale_peer::reports_commit_index;
 use crate::peer::{Peer, Proposal, ProposalKind, respond_from_tombstone};
 use crate::peer_storage::{ApplyState, TombstoneReason, conf_state, load_region_state};
 use crate::region::{PeerMeta, PeerRole, Region, RegionEpoch};
 use crate::request::LogCommand;
 use crate::request::admin::{AdminCommand, ChangePeers, PeerChangeKind};
 use crate::router::message::{Fate, Payload, RaftMessage};
-use crate::rules::Rule;
+use crate::rules::fail_point;
 
 impl<E: Engine> Peer<E> {
     /// Proposes a membership change and returns its log index.
@@ -208,10 +209,7 @@ impl<E: Engine> Peer<E> {
         // Reserve the range, so that another thread writes no other region's data before it is
         // empty.
         let range = self.is_initialized().then(|| ctx.meta.occupy(Arc::clone(self.region())));
-        if self.rules.holds(Rule::S4) {
-            self.leader_lease.expire();
-            ctx.meta.remove(region);
-        }
+        self.stop_serving_reads(ctx);
         self.unfreeze_sources(ctx);
         let reason = "this replica was removed";
         self.fail_all(|| Error::RegionNotFound(region), || Error::StaleCommand { region, reason });
@@ -222,6 +220,14 @@ impl<E: Engine> Peer<E> {
         let work = ApplyWork::Destroy(DestroyTask { end, removed_in, committed, range });
         ctx.effects.apply.push(ApplyTask { region_id, peer_id, work, rules: ctx.rules });
         ctx.effects.destroyed.push(region);
+    }
+
+    /// Ends the lease and the read delegate before the data is deleted. A local reader would otherwise find an
+    /// empty range (rule S4).
+    fn stop_serving_reads(&mut self, ctx: &PollContext<E>) {
+        fail_point!(self.rules, S4 => return);
+        self.leader_lease.expire();
+        ctx.meta.remove(self.region_id());
     }
 
     /// Responds to a sender with a stale view of the group. A removed sender gets `Removed`. One
@@ -245,7 +251,7 @@ impl<E: Engine> Peer<E> {
         let is_query = matches!(message.payload, Payload::Fate(_));
         let fate = match self.region().peer(message.from.peer_id()) {
             None => Fate::Removed { index, term },
-            Some(_) if (is_for_other || is_query) && ctx.rules.holds(Rule::F3) => {
+            Some(_) if (is_for_other || is_query) && reports_commit_index(ctx) => {
                 Fate::Committed { index, term }
             }
             Some(_) => return,
@@ -284,8 +290,8 @@ impl<E: Engine> Peer<E> {
         let is_member = |region: &Arc<Region>| {
             region.peer(to.peer_id()).is_some_and(|peer| peer.store_id == to.store_id)
         };
-        self.rules.holds(Rule::F4)
-            && to.store_id == self.meta.store_id
+        fail_point!(self.rules, F4 => return false);
+        to.store_id == self.meta.store_id
             && to.id != self.meta.id
             && theirs > self.region().epoch.conf_ver.max(self.created_in_conf_ver)
             && message.region.as_ref().is_some_and(is_member)

@@ -12,7 +12,7 @@
 //! If the target's epoch changes first, its `CommitMerge` is a no-op everywhere and the source
 //! leader rolls the merge back. A rollback needs a persisted state of the target as evidence, here
 //! or on another store; the absence of one proves nothing (rule M6). Source peers that miss the
-//! merge are probed until they are destroyed, see `fate`.
+//! merge are probed until they are destroyed, see `stale_peer`.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ use crate::region::{Region, RegionEpoch};
 use crate::request::admin::{AdminCommand, CommitMerge, RollbackMerge};
 use crate::request::{COMMIT_MERGE_CONTEXT, LogCommand};
 use crate::router::message::{CasualMessage, CatchUp, MergeRequest};
-use crate::rules::Rule;
+use crate::rules::fail_point;
 use crate::trace::spans::enter_function;
 
 /// The merge state of a peer.
@@ -79,11 +79,13 @@ impl Merging {
 
 /// The source side of a merge.
 impl<E: Engine> Peer<E> {
-    /// Whether this region is being merged away. That blocks reads (rule M3).
+    /// Whether this region is being merged away. That blocks reads, because the target may already
+    /// take writes for this range (rule M3).
     pub fn is_merging(&self) -> bool {
         let _span = enter_function!("is_merging", "Peer", "Peer::is_merging");
+        fail_point!(self.rules, M3 => return false);
         let has_inherited = self.merging.inherited_index > self.storage().applied_index();
-        (self.is_prepared_to_merge() || has_inherited) && self.rules.holds(Rule::M3)
+        self.is_prepared_to_merge() || has_inherited
     }
 
     /// Runs on a role change. A new leader treats an unapplied `PrepareMerge` in its log as
@@ -91,9 +93,11 @@ impl<E: Engine> Peer<E> {
     /// range. A read index does not wait for apply, so rule T4 would not stop it (rule M9).
     pub(crate) fn note_inherited_merge(&mut self) {
         self.merging.inherited_index = 0;
+        fail_point!(self.rules, M9 => return);
+
         let log = &self.raft_group.raft.raft_log;
         let (from, last) = (self.storage().applied_index() + 1, log.last_index());
-        if !self.is_leader() || from > last || !self.rules.holds(Rule::M9) {
+        if !self.is_leader() || from > last {
             return;
         }
 
@@ -114,12 +118,17 @@ impl<E: Engine> Peer<E> {
             || self.merging.last_committed_index > self.storage().applied_index()
     }
 
-    /// Handles a committed `PrepareMerge`. From now on the target may serve this range elsewhere.
+    /// Handles a committed `PrepareMerge`.
     pub(crate) fn on_prepare_merge_committed(&mut self, ctx: &PollContext<E>, index: u64) {
         self.merging.last_committed_index = index;
-        if self.rules.holds(Rule::M3) {
-            self.suspect_lease(ctx);
-        }
+        self.suspect_lease_of_merge_source(ctx);
+    }
+
+    /// Once a `PrepareMerge` is committed, the target may serve this range on another store, whatever this
+    /// lease says (rule M3).
+    fn suspect_lease_of_merge_source(&mut self, ctx: &PollContext<E>) {
+        fail_point!(self.rules, M3 => return);
+        self.suspect_lease(ctx);
     }
 
     /// Handles an applied `PrepareMerge`.
@@ -133,10 +142,8 @@ impl<E: Engine> Peer<E> {
         self.merging.waited_ticks = 0;
         self.set_region(ctx, region);
         if self.is_leader() {
-            if self.rules.holds(Rule::M3) {
-                // A leader elected with this entry in its log has not observed its commit.
-                self.suspect_lease(ctx);
-            }
+            // A leader elected with this entry in its log has not observed its commit.
+            self.suspect_lease_of_merge_source(ctx);
             self.send_region_heartbeat(ctx);
         }
         self.request_commit_merge(ctx);
@@ -173,11 +180,12 @@ impl<E: Engine> Peer<E> {
             return self.end_merged(ctx, target);
         }
         let is_here = target_state.as_ref().is_some_and(|state| !state.is_tombstone);
-        let answer = match target_state {
-            _ if !is_here && !self.rules.holds(Rule::M6) => MergeStatus::Rejected,
+        let guess = fail_point!(self, M6, reject_without_target, is_here).flatten();
+        let answer = guess.unwrap_or_else(|| match target_state {
             Some(state) => state.merge_status(self.region_id(), commit, expected),
+            // A store without the target cannot know that the merge has failed (rule M6).
             None => MergeStatus::Pending,
-        };
+        });
         match answer {
             MergeStatus::Rejected => {
                 ctx.effects.decide(self.region_id(), "merge that is taken back");
@@ -202,20 +210,23 @@ impl<E: Engine> Peer<E> {
     pub(crate) fn propose_rollback(&mut self, ctx: &PollContext<E>, commit: u64) {
         let is_pending =
             self.proposals.iter().any(|proposal| proposal.kind == ProposalKind::RollbackMerge);
-        // A target that absorbed this region under version 0.1.0 has no record of it.
-        let is_merged = || {
-            let own = self.region();
-            let is_successor = |other: &Arc<Region>| {
-                other.id != own.id && other.overlaps(own) && other.epoch.version > own.epoch.version
-            };
-            self.rules.holds(Rule::M6) && ctx.pd.regions().iter().any(is_successor)
-        };
-        if self.is_leader() && !is_pending && !is_merged() {
+        if self.is_leader() && !is_pending && !self.is_known_to_be_merged(ctx) {
             let admin = AdminCommand::RollbackMerge(RollbackMerge { commit });
             let (epoch, admin) = (self.region().epoch, Some(admin));
             let log = LogCommand { epoch, admin, ..LogCommand::default() };
             self.propose_internal(ctx, &log, ProposalKind::RollbackMerge);
         }
+    }
+
+    /// Whether PD knows a newer region with this range. A target that absorbed this region under version 0.1.0
+    /// has no record of it, and a rollback would give the range two owners (rule M6).
+    fn is_known_to_be_merged(&self, ctx: &PollContext<E>) -> bool {
+        fail_point!(self.rules, M6 => return false);
+        let own = self.region();
+        let is_successor = |other: &Arc<Region>| {
+            other.id != own.id && other.overlaps(own) && other.epoch.version > own.epoch.version
+        };
+        ctx.pd.regions().iter().any(is_successor)
     }
 
     fn request_commit_merge(&self, ctx: &mut PollContext<E>) {
@@ -398,19 +409,23 @@ impl<E: Engine> Peer<E> {
         // After a read error, retry on the next tick.
         let Ok(state) = load_region_state(&ctx.engine, source) else { return false };
         if state.is_none_or(|state| state.is_tombstone) {
-            // The source was merged elsewhere or removed, and the epoch makes the entry a no-op: a
-            // source is destroyed only together with its target (rule M7). The exception is an
-            // orphan of version 0.1.0, replaced by another region's snapshot whose keys this entry
-            // must not absorb.
-            let is_epoch_known = self.storage().applied_index() + 1 == entry.index;
-            let own = self.region().epoch;
-            let is_past = own.version > epoch.version || own.conf_ver > epoch.conf_ver;
-            return is_past || is_epoch_known && own != epoch || !self.rules.holds(Rule::M7);
+            return self.is_void_without_source(entry, epoch);
         }
         let (target, commit) = (self.region_id(), merge.commit);
         let catch_up = CatchUp { target, commit, entries: merge.entries };
         ctx.effects.local.push((source, CasualMessage::CatchUp(Box::new(catch_up))));
         false
+    }
+
+    /// Whether its epoch makes a `CommitMerge` a no-op, when the source was merged elsewhere or removed. That
+    /// is the rule, since a source is destroyed only together with its target (rule M7). The exception is an
+    /// orphan of version 0.1.0, replaced by another region's snapshot whose keys this entry must not absorb.
+    fn is_void_without_source(&self, entry: &Entry, epoch: crate::region::RegionEpoch) -> bool {
+        fail_point!(self.rules, M7 => return true);
+        let is_epoch_known = self.storage().applied_index() + 1 == entry.index;
+        let own = self.region().epoch;
+        let is_past = own.version > epoch.version || own.conf_ver > epoch.conf_ver;
+        is_past || is_epoch_known && own != epoch
     }
 
     fn push_apply_task(&mut self, ctx: &mut PollContext<E>, entries: Vec<Entry>) {

@@ -25,7 +25,7 @@ use crate::peer::context::PollContext;
 use crate::peer::hibernate::WokenBy;
 use crate::peer_storage::{RegionState, TombstoneReason};
 use crate::region::{PeerMeta, PeerRole, Region, RegionEpoch};
-use crate::rules::Rule;
+use crate::rules::fail_point;
 
 /// Whether a 0.1.0 tombstone belongs to a merged region, as far as this store can tell: newer
 /// regions here cover its whole range. `theirs` is the epoch of the peer that asks.
@@ -137,13 +137,7 @@ impl<E: Engine> Peer<E> {
     /// F1).
     pub(crate) fn check_merged_with_pd(&mut self, ctx: &mut PollContext<E>) {
         let (own, regions) = (Arc::clone(self.region()), ctx.pd.regions());
-        let exists = regions.iter().any(|region| region.id == own.id);
-        if self.is_gone
-            || !self.rules.holds(Rule::F1)
-            || !self.is_initialized()
-            || exists
-            || !own.is_superseded_by(regions.iter().map(AsRef::as_ref))
-        {
+        if self.is_gone || !self.is_initialized() || !self.is_left_behind(&regions) {
             return;
         }
         ctx.effects.decide(self.region_id(), "replica that a merge has left behind");
@@ -159,6 +153,15 @@ impl<E: Engine> Peer<E> {
         {
             self.destroy(ctx, TombstoneReason::Merged, 0);
         }
+    }
+
+    /// Whether newer regions have this one's whole range. Such a peer would block their snapshots forever (rule
+    /// F1).
+    fn is_left_behind(&self, regions: &[Arc<Region>]) -> bool {
+        fail_point!(self.rules, F1 => return false);
+        let own = self.region();
+        let exists = regions.iter().any(|region| region.id == own.id);
+        !exists && own.is_superseded_by(regions.iter().map(AsRef::as_ref))
     }
 
     /// Clears the orphan mark after a message from the group, which may still commit entries.

@@ -16,7 +16,7 @@ use crate::peer::{Merging, Peer, Resident, may_replace_orphan};
 use crate::peer_storage::{MergedRegion, TombstoneReason, load_region_state, put_region_state};
 use crate::region::{PeerMeta, Region};
 use crate::router::message::{CasualMessage, Payload};
-use crate::rules::Rule;
+use crate::rules::fail_point;
 use crate::snapshot::{Incoming, PieceFault, SnapshotAsk, SnapshotMeta, SnapshotPiece, Taken};
 
 /// The snapshot state of a peer.
@@ -103,7 +103,8 @@ impl<E: Engine> Peer<E> {
 impl<E: Engine> Peer<E> {
     /// Whether a snapshot is being installed, so that the range's data is incomplete (rule P3).
     pub(crate) fn is_handling_snapshot(&self) -> bool {
-        self.snapshots.installing.is_some() && self.rules.holds(Rule::P3)
+        fail_point!(self.rules, P3 => return false);
+        self.snapshots.installing.is_some()
     }
 
     /// Whether the data matches the applied index. A snapshot advances the index first.
@@ -214,11 +215,7 @@ impl<E: Engine> Peer<E> {
         let request = self.snapshots.freeze_request;
         let mut all_frozen = true;
         for other in others.iter().map(|other| other.region_id()) {
-            let message = match self.rules.holds(Rule::M7) {
-                true if self.snapshots.frozen_sources.contains(&other) => continue,
-                true => CasualMessage::Freeze { by: into, request },
-                false => CasualMessage::Superseded { by: into },
-            };
+            let Some(message) = self.freeze_message(other, into, request) else { continue };
             ctx.effects.local.push((other, message));
             all_frozen = false;
         }
@@ -234,13 +231,25 @@ impl<E: Engine> Peer<E> {
         }
     }
 
+    /// What a merge source must still be told. It stays, frozen, until the write that installs the snapshot: if
+    /// it ended sooner, a crash would leave the range without data (rule M7).
+    fn freeze_message(
+        &self,
+        source: RegionId,
+        by: RegionId,
+        request: u64,
+    ) -> Option<CasualMessage> {
+        fail_point!(self.rules, M7 => return Some(CasualMessage::Superseded { by }));
+        let is_frozen = self.snapshots.frozen_sources.contains(&source);
+        (!is_frozen).then_some(CasualMessage::Freeze { by, request })
+    }
+
     /// Whether the snapshot may replace the peer of `other`: that region was merged directly into
     /// the snapshot's region and has nothing left to apply. Any other region could still apply data
     /// that no other store has (rule M7).
     fn replaces(&self, ctx: &PollContext<E>, meta: &SnapshotMeta, other: &Region) -> bool {
-        if !self.rules.holds(Rule::M7) {
-            return meta.region.supersedes(other);
-        }
+        fail_point!(self.rules, M7 => return meta.region.supersedes(other));
+
         let is_merged = |taken: &MergedRegion| {
             let source = &taken.source;
             taken.into == meta.region.id && source.id == other.id && source.epoch == other.epoch

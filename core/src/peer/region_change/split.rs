@@ -15,15 +15,16 @@ use crate::pd::PdTask;
 use crate::peer::context::{PeerCreation, PollContext};
 use crate::peer::{Peer, ProposalKind};
 use crate::region::Region;
-use crate::rules::Rule;
+use crate::rules::fail_point;
 use crate::trace::spans::enter_function;
 
 impl<E: Engine> Peer<E> {
-    /// Whether a committed split is not yet applied. See rule M2.
+    /// Whether a committed split is not yet applied. On a store that has applied it, the new region may
+    /// already take writes for a part of this range (rule M2).
     pub(crate) fn is_splitting(&self) -> bool {
         let _span = enter_function!("is_splitting", "Peer", "Peer::is_splitting");
+        fail_point!(self.rules, M2 => return false);
         self.last_committed_split_index > self.storage().applied_index()
-            && self.rules.holds(Rule::M2)
     }
 
     /// Whether the apply worker has a split of this peer. The peer must outlive it, to create the
@@ -42,6 +43,7 @@ impl<E: Engine> Peer<E> {
     /// entry of this term, and no data is served until that one is applied (rules T1, T4). For a
     /// read index, see [`Peer::note_inherited_merge`].
     pub(crate) fn note_committed_changes(&mut self, ctx: &PollContext<E>, before: u64) {
+        fail_point!(self.rules, M1 => return);
         let commit = self.storage().commit_index();
         if !self.is_leader() || commit <= before {
             return;

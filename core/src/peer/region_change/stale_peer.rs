@@ -34,7 +34,7 @@ use crate::peer_storage::{
 use crate::region::{PeerMeta, Region};
 use crate::request::LogCommand;
 use crate::router::message::{Fate, Payload, RaftMessage};
-use crate::rules::Rule;
+use crate::rules::fail_point;
 
 /// Election timeouts without a message after which a peer checks its membership.
 const SILENT_ELECTIONS: usize = 8;
@@ -198,8 +198,7 @@ impl<E: Engine> Peer<E> {
             if makes_progress { 0 } else { self.merging.stalled_ticks + 1 };
         let silent_ticks = if self.is_leader() { 0 } else { self.silent_ticks };
         let ticks = silent_ticks.max(self.merging.stalled_ticks);
-        let is_time = ticks > 0 && ticks.is_multiple_of(elections * ctx.config.election_ticks);
-        if !is_time || !self.rules.holds(Rule::F4) {
+        if !self.is_time_to_query(ticks, elections * ctx.config.election_ticks) {
             return;
         }
         let known = self.region().peers.iter().chain(self.senders.values()).copied();
@@ -209,6 +208,13 @@ impl<E: Engine> Peer<E> {
             send_fate(ctx, self.region_id(), to, self.meta, self.region(), query);
         }
         self.check_merged_with_pd(ctx);
+    }
+
+    /// Whether to ask the other peers for this one's membership. Nobody sends to a peer that missed its own
+    /// removal, and it would keep its range forever (rule F4).
+    fn is_time_to_query(&self, idle_ticks: usize, interval_ticks: usize) -> bool {
+        fail_point!(self.rules, F4 => return false);
+        idle_ticks > 0 && idle_ticks.is_multiple_of(interval_ticks)
     }
 
     /// Asks the target's peers on other stores whether the merge can still be committed. This store
@@ -243,9 +249,8 @@ impl<E: Engine> Peer<E> {
         let taken = std::mem::take(&mut self.merging.taken);
         for merged in &taken {
             for to in &merged.source.peers {
-                if !self.rules.holds(Rule::F1) {
-                    self.merging.gone.insert((merged.source.region_id(), to.store()));
-                } else if !self.merging.gone.contains(&(merged.source.region_id(), to.store())) {
+                fail_point!(self, F1, assume_gone, merged.source.region_id(), to);
+                if !self.merging.gone.contains(&(merged.source.region_id(), to.store())) {
                     self.probe_source_peer(ctx, merged, *to, &taken, Vec::new());
                 }
             }
@@ -355,7 +360,7 @@ fn respond_to_stale_peer<E: Engine>(
             let ApplyState { applied_index: index, applied_term: term } = last.unwrap_or_default();
             Payload::Fate(Box::new(Fate::Removed { index, term }))
         }
-        Some(_) if !ctx.rules.holds(Rule::F3) => return,
+        Some(_) if !reports_commit_index(ctx) => return,
         Some(last) => {
             let (index, term) = (last.applied_index, last.applied_term);
             Payload::Fate(Box::new(Fate::Committed { index, term }))
@@ -373,6 +378,13 @@ fn respond_to_stale_peer<E: Engine>(
     };
     let ours = Arc::new(region.clone());
     send_fate(ctx, message.region_id, message.from, message.to, &ours, payload);
+}
+
+/// Whether a stale member is told what is committed. It may not know that a membership change is, and then
+/// waits forever for the vote of a peer that has left (rule F3).
+pub(super) fn reports_commit_index<E: Engine>(ctx: &PollContext<E>) -> bool {
+    fail_point!(ctx.rules, F3 => return false);
+    true
 }
 
 /// Whether the region's peer on this store is durably destroyed.

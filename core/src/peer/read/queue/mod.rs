@@ -16,7 +16,7 @@ use crate::ids::RegionId;
 use crate::peer::quorum::Quorum;
 use crate::request::ReadCommand;
 use crate::request::callback::RaftCommand;
-use crate::rules::{Rule, Rules};
+use crate::rules::{Rules, fail_point};
 use crate::trace::context::TraceContext;
 use crate::trace::spans::{data, enter_function, record};
 
@@ -172,11 +172,17 @@ impl<S> ReadIndexQueue<S> {
         self.contexts.insert(id, self.handled_cnt + self.reads.len());
     }
 
-    /// The newest request, if it is still in flight. Only this one can be joined (rule B6).
+    /// The newest request, if it is still in flight. Only this one can be joined.
     pub(crate) fn back_mut(&mut self) -> Option<&mut ReadIndexRequest<S>> {
         let _span = enter_function!("back_mut", "Peer/if is_leader", "ReadIndexQueue::back_mut");
-        let is_confirmed = self.ready_cnt == self.reads.len() && self.rules.holds(Rule::B6);
-        if is_confirmed { None } else { self.reads.back_mut() }
+        if self.is_all_confirmed() { None } else { self.reads.back_mut() }
+    }
+
+    /// Whether no request is in flight. A confirmed one may be from when this peer was a follower, and
+    /// its index may lack a write that a new read must see (rule B6).
+    fn is_all_confirmed(&self) -> bool {
+        fail_point!(self.rules, B6 => return false);
+        self.ready_cnt == self.reads.len()
     }
 
     /// The newest confirmed request.
@@ -281,9 +287,9 @@ impl<S> ReadIndexQueue<S> {
         self.contexts.retain(|_, at| *at > last);
         for (at, read) in (self.ready_cnt..).zip(self.reads.range_mut(self.ready_cnt..=position)) {
             if read.read_index.is_none() {
-                // Without an index the read would not wait for apply (rule P5).
-                let has_index = at == position || self.rules.holds(Rule::P5);
-                read.read_index = Some(if has_index { confirmation.index } else { 0 });
+                let index = confirmation.index;
+                read.read_index =
+                    Some(if at == position { index } else { inherited_index(index, self.rules) });
                 read.confirmed_at = Some(now);
                 read.from_lease = confirmation.from_lease;
                 read.confirmed_by = confirmation.trace;
@@ -376,6 +382,13 @@ impl<S> ReadIndexQueue<S> {
         self.retry_countdown = retry_ticks;
         self.reads.back().map(|read| read.id)
     }
+}
+
+/// The index of a request whose own response was lost: that of a later request. Without one, its reads
+/// would not wait for apply (rule P5).
+fn inherited_index(later_index: u64, rules: Rules) -> u64 {
+    fail_point!(rules, P5 => return 0);
+    later_index
 }
 
 #[cfg(test)]
