@@ -130,7 +130,9 @@ pub use request::callback::{
 pub use request::policy::{NotLocal, RequestPolicy};
 pub use request::region_snapshot::{KeyValue, RegionSnapshot, ScanRange};
 pub use request::{Body, Mutation, RaftCmdRequest, ReadCommand, RequestHeader};
-pub use router::message::{ClusterTag, Fate, MessageKind, Payload, RaftMessage, SleepPoint};
+pub use router::message::{
+    ClusterTag, MessageKind, Payload, RaftMessage, SleepPoint, StalePeerMessage,
+};
 pub use router::message_checks::{RefusedMessage, RefusedMessages};
 pub use rules::{Outcome, Rule, Rules, UnknownRule};
 pub use snapshot::{PieceFault, SnapshotAsk, SnapshotPiece};

@@ -177,5 +177,5 @@ fn read_dir(dir: &Path) -> Result<Vec<PathBuf>> {
 
 /// The node IDs of a chart, which identify functions and branches.
 pub(crate) fn node_ids(chart: &Chart) -> Vec<String> {
-    chart.boxes.iter().map(|node| node.id.clone()).collect()
+    chart.nodes.iter().map(|node| node.id.clone()).collect()
 }

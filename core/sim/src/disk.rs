@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use raftlens_core::engine::{
-    Care, Durability, Engine, EngineError, EngineSnapshot, EngineUsage, Family, MemoryEngine,
-    MemorySnapshot, Visit, WriteBatch,
+    Durability, Engine, EngineError, EngineSnapshot, EngineUsage, Family, MemoryEngine,
+    MemorySnapshot, StatisticsLevel, Visit, WriteBatch,
 };
 
 use crate::clock::TrueTime;
@@ -81,11 +81,11 @@ impl Reader {
     }
 
     /// Returns the result of `read`, and the statistics of the engine reads in it.
-    fn measure<R>(&self, care: Care, read: impl FnOnce() -> R) -> (R, EngineUsage) {
+    fn measure<R>(&self, level: StatisticsLevel, read: impl FnOnce() -> R) -> (R, EngineUsage) {
         let before = self.cost_state().used;
         let found = read();
         let mut used = self.cost_state().used.since(before);
-        used.block_read = used.block_read.filter(|_| care == Care::Times);
+        used.block_read = used.block_read.filter(|_| level == StatisticsLevel::Times);
         (found, used)
     }
 
@@ -201,8 +201,12 @@ impl EngineSnapshot for DiskSnapshot {
         }
     }
 
-    fn measure<R>(&self, care: Care, read: impl FnOnce(&Self) -> R) -> (R, EngineUsage) {
-        self.reader.measure(care, || read(self))
+    fn measure<R>(
+        &self,
+        level: StatisticsLevel,
+        read: impl FnOnce(&Self) -> R,
+    ) -> (R, EngineUsage) {
+        self.reader.measure(level, || read(self))
     }
 }
 
@@ -242,8 +246,12 @@ impl Engine for Disk {
         }
     }
 
-    fn measure<R>(&self, care: Care, read: impl FnOnce(&Self) -> R) -> (R, EngineUsage) {
-        self.reader.measure(care, || read(self))
+    fn measure<R>(
+        &self,
+        level: StatisticsLevel,
+        read: impl FnOnce(&Self) -> R,
+    ) -> (R, EngineUsage) {
+        self.reader.measure(level, || read(self))
     }
 
     fn has_room(&self, _bytes: u64) -> bool {

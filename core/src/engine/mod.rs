@@ -46,7 +46,7 @@ pub(crate) use rocks::write_times;
 #[cfg(feature = "rocksdb")]
 pub use rocks::{BlockCache, RocksEngine, RocksOptions, RocksSnapshot};
 pub(crate) use usage::WriteTimes;
-pub use usage::{Care, EngineUsage};
+pub use usage::{EngineUsage, StatisticsLevel};
 
 /// Returns the cumulative times of this thread's writes, which an engine in memory does not measure.
 #[cfg(not(feature = "rocksdb"))]
@@ -133,7 +133,7 @@ pub trait EngineSnapshot: Send + Sync + 'static {
 
     /// Runs `read` on this thread and returns the statistics of its engine reads, which are empty
     /// if the engine keeps none.
-    fn measure<R>(&self, _care: Care, read: impl FnOnce(&Self) -> R) -> (R, EngineUsage)
+    fn measure<R>(&self, _care: StatisticsLevel, read: impl FnOnce(&Self) -> R) -> (R, EngineUsage)
     where
         Self: Sized,
     {
@@ -163,7 +163,11 @@ pub trait Engine: Clone + Send + Sync + 'static {
     ) -> Result<(), EngineError>;
 
     /// See [`EngineSnapshot::measure`].
-    fn measure<R>(&self, _care: Care, read: impl FnOnce(&Self) -> R) -> (R, EngineUsage) {
+    fn measure<R>(
+        &self,
+        _care: StatisticsLevel,
+        read: impl FnOnce(&Self) -> R,
+    ) -> (R, EngineUsage) {
         (read(self), EngineUsage::default())
     }
 

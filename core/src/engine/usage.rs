@@ -66,7 +66,7 @@ impl WriteTimes {
 
 /// The level of detail of engine statistics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Care {
+pub enum StatisticsLevel {
     /// Only counts, which the engine keeps anyway.
     Counts,
     /// Also block read time. Costs two clock readings per scanned key.

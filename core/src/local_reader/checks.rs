@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use super::{LocalReader, NotHere};
+use super::{LocalReadError, LocalReader};
 use crate::engine::Engine;
 use crate::error::{Error, reason};
 use crate::lease::state::LeaseState;
@@ -38,7 +38,7 @@ impl<E: Engine> LocalReader<E> {
     pub(super) fn pre_propose_raft_command(
         &self,
         request: &RaftCmdRequest,
-    ) -> Result<Arc<ReadDelegate>, NotHere> {
+    ) -> Result<Arc<ReadDelegate>, LocalReadError> {
         let _span = enter_function!(
             "pre_propose_raft_command",
             "LocalReader",
@@ -46,8 +46,9 @@ impl<E: Engine> LocalReader<E> {
         );
         let header = &request.header;
         self.check_store_id(request)?;
-        let delegate =
-            self.get_delegate(header.region_id).ok_or(NotHere::Redirect(RejectReason::NoRegion))?;
+        let delegate = self
+            .get_delegate(header.region_id)
+            .ok_or(LocalReadError::Redirect(RejectReason::NoRegion))?;
         Self::check_peer_id(request, &delegate)?;
         Self::check_term(request, &delegate)?;
         Self::check_region_epoch(request, &delegate)?;
@@ -57,9 +58,9 @@ impl<E: Engine> LocalReader<E> {
             (RequestPolicy::StaleRead, _) => {
                 let reason = "there is no safe timestamp for a stale read";
                 let error = Error::DataIsNotReady { region: header.region_id, reason };
-                Err(NotHere::refuse(RejectReason::SafeTs, error))
+                Err(LocalReadError::refuse(RejectReason::SafeTs, error))
             }
-            (_, why) => Err(NotHere::Redirect(match why {
+            (_, why) => Err(LocalReadError::Redirect(match why {
                 Some(NotLocal::ReplicaRead) => RejectReason::ReplicaRead,
                 Some(NotLocal::AppliedTerm) => RejectReason::AppliedTerm,
                 Some(NotLocal::LeaseExpired) => RejectReason::NoLease,
@@ -88,16 +89,19 @@ impl<E: Engine> LocalReader<E> {
         (policy, why)
     }
 
-    fn check_store_id(&self, request: &RaftCmdRequest) -> Result<(), NotHere> {
+    fn check_store_id(&self, request: &RaftCmdRequest) -> Result<(), LocalReadError> {
         let expected = request.header.store_id;
         if expected == self.store_id {
             return Ok(());
         }
         let error = Error::StoreNotMatch { expected, found: self.store_id };
-        Err(NotHere::refuse(RejectReason::StoreIdMismatch, error))
+        Err(LocalReadError::refuse(RejectReason::StoreIdMismatch, error))
     }
 
-    fn check_peer_id(request: &RaftCmdRequest, delegate: &ReadDelegate) -> Result<(), NotHere> {
+    fn check_peer_id(
+        request: &RaftCmdRequest,
+        delegate: &ReadDelegate,
+    ) -> Result<(), LocalReadError> {
         let _span = enter_function!("check_peer_id", "LocalReader", "LocalReader::check_peer_id");
         let expected = request.header.peer_id;
         if expected == delegate.peer_id {
@@ -105,13 +109,13 @@ impl<E: Engine> LocalReader<E> {
         }
         let (region, found) = (delegate.region.region_id(), delegate.peer_id);
         let error = Error::PeerNotMatch { region, expected, found };
-        Err(NotHere::refuse(RejectReason::PeerIdMismatch, error))
+        Err(LocalReadError::refuse(RejectReason::PeerIdMismatch, error))
     }
 
-    fn check_term(request: &RaftCmdRequest, delegate: &ReadDelegate) -> Result<(), NotHere> {
+    fn check_term(request: &RaftCmdRequest, delegate: &ReadDelegate) -> Result<(), LocalReadError> {
         let _span = enter_function!("check_term", "LocalReader", "LocalReader::check_term");
         crate::request::checks::check_term(&request.header, delegate.term)
-            .map_err(|error| NotHere::refuse(RejectReason::TermMismatch, error))
+            .map_err(|error| LocalReadError::refuse(RejectReason::TermMismatch, error))
     }
 
     /// Checks the region epoch. A mismatch is redirected: the Raft thread may have a newer epoch
@@ -119,30 +123,30 @@ impl<E: Engine> LocalReader<E> {
     fn check_region_epoch(
         request: &RaftCmdRequest,
         delegate: &ReadDelegate,
-    ) -> Result<(), NotHere> {
+    ) -> Result<(), LocalReadError> {
         let _span =
             enter_function!("check_region_epoch", "LocalReader", "LocalReader::check_region_epoch");
         crate::request::checks::check_region_epoch(&request.header, &delegate.region)
-            .map_err(|_| NotHere::Redirect(RejectReason::Epoch))
+            .map_err(|_| LocalReadError::Redirect(RejectReason::Epoch))
     }
 
     /// Checks that this peer has the data and may serve it.
-    fn check_data(request: &RaftCmdRequest, delegate: &ReadDelegate) -> Result<(), NotHere> {
+    fn check_data(request: &RaftCmdRequest, delegate: &ReadDelegate) -> Result<(), LocalReadError> {
         let region = delegate.region.region_id();
         if delegate.is_witness {
-            return Err(NotHere::refuse(RejectReason::Witness, Error::IsWitness(region)));
+            return Err(LocalReadError::refuse(RejectReason::Witness, Error::IsWitness(region)));
         }
         if delegate.wait_data {
             let reason = reason::WAITS_FOR_DATA;
             let error = Error::DataIsNotReady { region, reason };
-            return Err(NotHere::refuse(RejectReason::WaitData, error));
+            return Err(LocalReadError::refuse(RejectReason::WaitData, error));
         }
         crate::request::checks::check_flashback(request, &delegate.region).map_err(|error| {
             let reason = match error {
                 Error::FlashbackInProgress(_) => RejectReason::FlashbackInProgress,
                 _ => RejectReason::FlashbackNotPrepared,
             };
-            NotHere::refuse(reason, error)
+            LocalReadError::refuse(reason, error)
         })
     }
 }

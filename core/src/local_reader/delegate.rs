@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::clock::Instant;
-use crate::engine::{Care, EngineSnapshot, Family};
+use crate::engine::{EngineSnapshot, Family, StatisticsLevel};
 use crate::error::Error;
 use crate::ids::{PeerId, RegionId};
 use crate::lease::remote::RemoteLease;
@@ -223,8 +223,9 @@ impl ReadDelegate {
         let result = match request.read() {
             Some(ReadCommand::Get { key }) => {
                 check_key_in_region(key, &self.region).and_then(|()| {
-                    let (found, usage) =
-                        snapshot.measure(Care::Counts, |snapshot| snapshot.get(Family::Data, key));
+                    let (found, usage) = snapshot.measure(StatisticsLevel::Counts, |snapshot| {
+                        snapshot.get(Family::Data, key)
+                    });
                     waits.usage = usage;
                     Ok(ReadValue::Value(found?))
                 })

@@ -94,7 +94,7 @@ pub struct LocalRead<'a, S> {
 
 /// The result of validating a read.
 pub struct Checked {
-    found: Result<Arc<ReadDelegate>, NotHere>,
+    found: Result<Arc<ReadDelegate>, LocalReadError>,
     /// The lease was checked before the snapshot. True only with rule S1 disabled.
     lease_was_valid: bool,
 }
@@ -117,7 +117,7 @@ pub struct LocalRejection {
 }
 
 /// The ways in which a local read fails.
-enum NotHere {
+enum LocalReadError {
     /// The Raft thread may still serve the read.
     Redirect(RejectReason),
     /// Like `Redirect`, after spending this long on a snapshot that the lease did not cover.
@@ -126,11 +126,11 @@ enum NotHere {
     Refuse(RejectReason, Box<Error>),
 }
 
-impl NotHere {
+impl LocalReadError {
     /// Boxes the error to keep the `Result` small on the hot path.
     #[cold]
-    fn refuse(reason: RejectReason, error: Error) -> NotHere {
-        NotHere::Refuse(reason, Box::new(error))
+    fn refuse(reason: RejectReason, error: Error) -> LocalReadError {
+        LocalReadError::Refuse(reason, Box::new(error))
     }
 }
 
@@ -207,17 +207,17 @@ impl<E: Engine> LocalReader<E> {
     fn reject_or_redirect(
         &self,
         read: LocalRead<'_, E::Snapshot>,
-        rejection: NotHere,
+        rejection: LocalReadError,
     ) -> Option<LocalRejection> {
         let (reason, snapshot) = match rejection {
-            NotHere::Refuse(reason, error) => {
+            LocalReadError::Refuse(reason, error) => {
                 self.rejects.count(reason);
                 *read.slot = ResponseSlot::Ready(ReadResponse::error(*error, 0));
                 read.callback.invoke_read(read.slot);
                 return Some(LocalRejection { reason, snapshot: Duration::ZERO });
             }
-            NotHere::Redirect(reason) => (reason, Duration::ZERO),
-            NotHere::NotInLease(reason, snapshot) => (reason, snapshot),
+            LocalReadError::Redirect(reason) => (reason, Duration::ZERO),
+            LocalReadError::NotInLease(reason, snapshot) => (reason, snapshot),
         };
         self.rejects.count(reason);
         let reason = self.redirect(read).unwrap_or(reason);
@@ -230,13 +230,13 @@ impl<E: Engine> LocalReader<E> {
         read: &mut LocalRead<'_, E::Snapshot>,
         delegate: &ReadDelegate,
         lease_was_valid: bool,
-    ) -> Result<(), NotHere> {
+    ) -> Result<(), LocalReadError> {
         let strict = self.config.awaits_commit_index(self.rules);
         // Rule X1. Checked before the snapshot, which then contains every write that any node has
         // returned so far.
         let must_wait_for_apply = strict && !delegate.progress.has_applied_all();
         if must_wait_for_apply {
-            return Err(NotHere::Redirect(RejectReason::ApplyLag));
+            return Err(LocalReadError::Redirect(RejectReason::ApplyLag));
         }
         // Rule S1: snapshot, then clock, then lease. A lease that is valid after the snapshot was
         // valid when the snapshot was taken.
@@ -245,7 +245,7 @@ impl<E: Engine> LocalReader<E> {
         let lease_check = delegate.is_in_leader_lease(taken_at);
         let lease_check = if lease_was_valid { Ok(()) } else { lease_check };
         if let Err(reason) = lease_check {
-            return Err(NotHere::NotInLease(reason, took));
+            return Err(LocalReadError::NotInLease(reason, took));
         }
 
         let reads_engine = matches!(read.request.read(), Some(ReadCommand::Get { .. }));

@@ -4,12 +4,15 @@ use std::sync::{Arc, PoisonError};
 
 use super::delegate::ReadDelegate;
 use super::snapshot_cache::ThreadReadId;
-use super::{LocalReader, NotHere};
+use super::{LocalReadError, LocalReader};
 use crate::engine::Engine;
 
 impl<E: Engine> LocalReader<E> {
     /// Without rule S1, the lease is checked before the snapshot. Returns whether it is valid.
-    pub(super) fn check_lease_early(&self, found: &Result<Arc<ReadDelegate>, NotHere>) -> bool {
+    pub(super) fn check_lease_early(
+        &self,
+        found: &Result<Arc<ReadDelegate>, LocalReadError>,
+    ) -> bool {
         let Ok(delegate) = found else { return false };
         delegate.is_in_leader_lease(self.clock.monotonic_raw_now()).is_ok()
     }

@@ -12,7 +12,7 @@ use rand::rngs::SmallRng;
 use crate::apply::ApplyTask;
 use crate::clock::{ClockHandle, Instant};
 use crate::config::Config;
-use crate::engine::{Care, Engine, Family, WriteBatch};
+use crate::engine::{Engine, Family, StatisticsLevel, WriteBatch};
 use crate::error::Error;
 use crate::ids::{ReadIdGen, RegionId, StoreId};
 use crate::local_reader::delegate::StoreMeta;
@@ -218,7 +218,7 @@ impl<E: Engine> PollContext<E> {
         self.check_key(key, region)?;
         let before = self.monotonic_raw_now();
         let (found, usage) =
-            self.engine.measure(Care::Counts, |engine| engine.get(Family::Data, key));
+            self.engine.measure(StatisticsLevel::Counts, |engine| engine.get(Family::Data, key));
         (waits.engine, waits.usage) = (self.monotonic_raw_now().saturating_since(before), usage);
         Ok(ReadValue::Value(found?))
     }

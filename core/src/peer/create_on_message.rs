@@ -73,7 +73,7 @@ fn try_create<E: Engine>(
         }
         // The tombstone answers a query about the old peer, whatever the sender's epoch, which may
         // belong to another region.
-        let is_query = matches!(message.payload, Payload::Fate(_));
+        let is_query = matches!(message.payload, Payload::StalePeer(_));
         if is_query || !is_for_successor(&state, message) {
             respond_from_tombstone(ctx, message, &state);
             return Err(Rejected::Removed);

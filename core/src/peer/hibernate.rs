@@ -219,7 +219,7 @@ impl<E: Engine> Peer<E> {
             Payload::Hibernate(_)
             | Payload::HibernateAgreed(_)
             | Payload::Removed
-            | Payload::Fate(_) => return,
+            | Payload::StalePeer(_) => return,
             Payload::Raft(raft) => Some(raft.get_msg_type()),
             Payload::RegionWakeUp
             | Payload::ReadIndexDropped(_)

@@ -35,8 +35,8 @@ impl<E: Engine> Peer<E> {
         }
 
         // The sending store need not have a peer of this region.
-        if let Payload::Fate(fate) = &message.payload {
-            return self.on_fate(ctx, &message, fate);
+        if let Payload::StalePeer(report) = &message.payload {
+            return self.on_stale_peer_message(ctx, &message, report);
         }
 
         if !self.admit_message(ctx, &message) {
@@ -49,7 +49,7 @@ impl<E: Engine> Peer<E> {
             Payload::RegionWakeUp if self.is_leader() => self.raft_group.ping(),
             Payload::RegionWakeUp => {}
             Payload::ReadIndexDropped(context) => self.on_read_index_dropped(ctx, &context),
-            Payload::Removed | Payload::Fate(_) => {}
+            Payload::Removed | Payload::StalePeer(_) => {}
             Payload::SnapshotAsk(ask) => self.on_snapshot_ask(ctx, from, &ask),
             Payload::SnapshotPiece(piece) => self.on_snapshot_piece(ctx, *piece),
             Payload::Raft(raft_message)

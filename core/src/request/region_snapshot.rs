@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::clock::Clock;
-use crate::engine::{Care, EngineSnapshot, EngineUsage, Family};
+use crate::engine::{EngineSnapshot, EngineUsage, Family, StatisticsLevel};
 use crate::error::Error;
 use crate::region::Region;
 
@@ -110,7 +110,7 @@ impl<S: EngineSnapshot> RegionSnapshot<S> {
         clock: &dyn Clock,
     ) -> (Result<Option<Vec<u8>>, Error>, Duration, EngineUsage) {
         let before = clock.monotonic_raw_now();
-        let (found, usage) = self.snapshot.measure(Care::Counts, |_| self.get(key));
+        let (found, usage) = self.snapshot.measure(StatisticsLevel::Counts, |_| self.get(key));
         (found, clock.monotonic_raw_now().saturating_since(before), usage)
     }
 
@@ -122,7 +122,8 @@ impl<S: EngineSnapshot> RegionSnapshot<S> {
         clock: &dyn Clock,
     ) -> (Result<Vec<KeyValue>, Error>, Duration, EngineUsage) {
         let before = clock.monotonic_raw_now();
-        let (found, mut usage) = self.snapshot.measure(Care::Times, |_| self.scan(range));
+        let (found, mut usage) =
+            self.snapshot.measure(StatisticsLevel::Times, |_| self.scan(range));
         usage.keys = Some(found.as_ref().map_or(0, |found| found.len() as u64));
         (found, clock.monotonic_raw_now().saturating_since(before), usage)
     }

@@ -123,12 +123,12 @@ pub enum Payload {
     /// A follower acknowledges the request and hibernates.
     HibernateAgreed(SleepPoint),
     /// A query or report about a merged region or a removed peer.
-    Fate(Box<Fate>),
+    StalePeer(Box<StalePeerMessage>),
 }
 
 /// Queries and reports about merged regions and removed peers, which let stale peers clean up.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Fate {
+pub enum StalePeerMessage {
     /// To a peer of a merge source: the merge is committed.
     Taken {
         /// The target region, in its current or final state.
@@ -136,15 +136,15 @@ pub enum Fate {
         /// The index of the source's `PrepareMerge`.
         commit: u64,
         /// The tail of the source's log, from the first entry that some peer lacked. Empty until
-        /// requested with [`Fate::IsBehind`].
+        /// requested with [`StalePeerMessage::IsBehind`].
         entries: Vec<eraftpb::Entry>,
     },
-    /// Response to [`Fate::Taken`]: the source peer needs the tail of its log.
+    /// Response to [`StalePeerMessage::Taken`]: the source peer needs the tail of its log.
     IsBehind {
         /// The source region.
         source: RegionId,
     },
-    /// Response to [`Fate::Taken`]: the source peer on this store is destroyed.
+    /// Response to [`StalePeerMessage::Taken`]: the source peer on this store is destroyed.
     Gone {
         /// The source region.
         source: RegionId,
@@ -156,7 +156,7 @@ pub enum Fate {
         /// The index of the `PrepareMerge`.
         commit: u64,
     },
-    /// Response to [`Fate::WillYouTake`]: the target has changed, so the merge must be rolled back.
+    /// Response to [`StalePeerMessage::WillYouTake`]: the target has changed, so the merge must be rolled back.
     Never {
         /// The index of the `PrepareMerge`.
         commit: u64,
@@ -210,7 +210,7 @@ impl RaftMessage {
             Payload::SnapshotPiece(_) => MessageKind::SnapshotPiece,
             Payload::Hibernate(_) => MessageKind::Hibernate,
             Payload::HibernateAgreed(_) => MessageKind::HibernateAgreed,
-            Payload::Fate(_) => MessageKind::Fate,
+            Payload::StalePeer(_) => MessageKind::StalePeerMessage,
         }
     }
 }
@@ -234,8 +234,8 @@ pub enum MessageKind {
     Hibernate,
     /// [`Payload::HibernateAgreed`].
     HibernateAgreed,
-    /// [`Payload::Fate`].
-    Fate,
+    /// [`Payload::StalePeer`].
+    StalePeerMessage,
 }
 
 impl MessageKind {
@@ -248,7 +248,7 @@ impl MessageKind {
         MessageKind::SnapshotPiece,
         MessageKind::Hibernate,
         MessageKind::HibernateAgreed,
-        MessageKind::Fate,
+        MessageKind::StalePeerMessage,
     ];
 
     /// The name of the type, such as `MsgHeartbeat`.
@@ -262,7 +262,7 @@ impl MessageKind {
             MessageKind::SnapshotPiece => "SnapshotPiece",
             MessageKind::Hibernate => "Hibernate",
             MessageKind::HibernateAgreed => "HibernateAgreed",
-            MessageKind::Fate => "Fate",
+            MessageKind::StalePeerMessage => "Fate",
         }
     }
 }

@@ -155,18 +155,18 @@ async fn expired_lease_uses_read_index_and_second_read_joins() {
     let leader = world.leader();
     let held = world.hold(MessageType::MsgHeartbeatResponse, leader, Action::Hold);
     world.end_lease().await;
-    let carrier = world.start_read(ReadFrom::Leader);
+    let batch_leader = world.start_read(ReadFrom::Leader);
     eventually("acknowledgements", || world.cluster.network().held(held) > 0).await;
     let expired = world.rejects(leader, RejectReason::LeaseExpire);
     let joined = world.start_read(ReadFrom::Leader);
     assert_eq!(world.rejects(leader, RejectReason::LeaseExpire), expired + 1);
     eventually("a later acknowledgement", || world.cluster.network().held(held) > 3).await;
-    assert!(!carrier.is_finished() && !joined.is_finished());
+    assert!(!batch_leader.is_finished() && !joined.is_finished());
     world.cluster.network().remove_filter(held);
 
-    let carrier = carrier.await.unwrap().unwrap();
+    let batch_leader = batch_leader.await.unwrap().unwrap();
     assert_eq!(
-        (carrier.mode, carrier.reject),
+        (batch_leader.mode, batch_leader.reject),
         (ReadMode::ReadIndex, Some(RejectReason::LeaseExpire))
     );
     assert_eq!(joined.await.unwrap().unwrap().mode, ReadMode::ReadIndexBatched);

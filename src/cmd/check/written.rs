@@ -155,7 +155,7 @@ impl Outcome {
         let pair = |nodes: usize, edges: usize| {
             format!("{} and {}", figures::count(nodes, "node"), figures::count(edges, "edge"))
         };
-        let confirmed = pair(findings.report.boxes, findings.report.arrows);
+        let confirmed = pair(findings.report.nodes, findings.report.edges);
         let unknown = pair(findings.unknown_nodes.len(), findings.unknown_edges.len());
         let reading = if findings.is_sequence { ", read as a sequence of steps" } else { "" };
 
@@ -178,8 +178,8 @@ impl Outcome {
                 "chart": self.named.path.display().to_string(),
                 "line": chart.line,
                 "passes": findings.faults.is_empty() && (self.passes() || !findings.is_unchecked()),
-                "boxes": findings.report.boxes,
-                "arrows": findings.report.arrows,
+                "boxes": findings.report.nodes,
+                "arrows": findings.report.edges,
                 "not_checked": findings.report.not_checked,
                 "faults": Vec::from_iter(faults.map(|(mismatch, remark)| fault_json(mismatch, remark))),
                 "confirmed": remarks_json(&findings.confirmed),

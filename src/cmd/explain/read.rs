@@ -257,7 +257,7 @@ fn answers(read: &Attribution) -> Vec<(&'static str, String)> {
         .iter()
         .map(|ack| format!("store {} after {}", ack.store, since(ack.at_ns)))
         .collect();
-    let requests: Vec<_> = facts.questions_ns.iter().map(|at| since(*at)).collect();
+    let requests: Vec<_> = facts.read_index_requests_ns.iter().map(|at| since(*at)).collect();
     let retries = match (requests.len(), &facts.error) {
         (0 | 1, None) if facts.is_retried() => {
             format!("the client retried after an error: {}", text(&facts.reject))
@@ -277,7 +277,7 @@ fn answers(read: &Attribution) -> Vec<(&'static str, String)> {
             time(WaitState::HopMailbox)
         ),
     };
-    let batch = match (facts.carrier, facts.batch) {
+    let batch = match (facts.batch_leader, facts.batch) {
         (Some((trace, span)), reads) => {
             format!("led by span {span} of trace {trace}, batch of {reads} reads")
         }
@@ -351,7 +351,7 @@ fn delayed_by(read: &Attribution) -> String {
             others.push(format!("region {region} on the Raft thread of store {store}"));
         }
     }
-    if let Some((trace, span)) = read.facts.carrier {
+    if let Some((trace, span)) = read.facts.batch_leader {
         others.push(format!("its batch leader, span {span} of trace {trace}"));
     }
     if others.is_empty() { "none recorded".to_owned() } else { others.join("; ") }

@@ -50,9 +50,7 @@ use raftlens_viz::DrawOptions;
 
 use crate::args::help;
 use crate::cmd::interrupt::Interrupt;
-use crate::cmd::sim::search::{
-    FaultRuns, FoundViolation, Members, SearchOptions, Workload, search,
-};
+use crate::cmd::sim::search::{FaultRuns, Members, SearchOptions, SearchResults, Workload, search};
 use crate::cmd::sim::summary::Explained;
 use crate::cmd::{NEEDS_ROCKSDB, Usage};
 use crate::output::picture::write_dot_and_svg;
@@ -173,7 +171,7 @@ pub(crate) fn run(args: &SimArgs) -> Result<ExitCode> {
     let total = seeds.iter().map(parse::count).sum();
     let started = Instant::now();
     let (stop, bar) = (stop_when_interrupted()?, progress(total, !args.json));
-    let done = |found: &FoundViolation| {
+    let done = |found: &SearchResults| {
         bar.set_position(found.seeds);
         if !found.violated.is_empty() {
             bar.set_message(format!("{} with violations", found.violated.len()));
@@ -358,7 +356,7 @@ fn workload(args: &SimArgs) -> Result<Workload> {
 /// Explains the violations of the first failing seeds.
 fn explain_all(
     args: &SimArgs,
-    found: &FoundViolation,
+    found: &SearchResults,
     workload: &Workload,
     is_single: bool,
     stop: &AtomicBool,

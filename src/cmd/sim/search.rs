@@ -14,7 +14,7 @@ use raftlens_store_sim::{
 
 /// Aggregated results of all seeds.
 #[derive(Debug, Default)]
-pub(crate) struct FoundViolation {
+pub(crate) struct SearchResults {
     /// Number of seeds run.
     pub(crate) seeds: u64,
     /// Total simulated time, in nanoseconds.
@@ -31,7 +31,7 @@ pub(crate) struct FoundViolation {
     pub(crate) is_interrupted: bool,
 }
 
-impl FoundViolation {
+impl SearchResults {
     fn add(&mut self, seed: u64, path: RunPath, mut report: Report) {
         self.seeds += 1;
         self.simulated_ns += u128::from(report.simulated_ns);
@@ -139,8 +139,8 @@ pub(crate) fn search(
     workload: &Workload,
     how: SearchOptions,
     stop: &AtomicBool,
-    done: &dyn Fn(&FoundViolation),
-) -> Result<FoundViolation, SimError> {
+    done: &dyn Fn(&SearchResults),
+) -> Result<SearchResults, SimError> {
     let found_one = AtomicBool::new(false);
     let next = Mutex::new(seeds.iter().cloned().flatten());
     let steering = Mutex::new(Steering::default());
@@ -155,7 +155,7 @@ pub(crate) fn search(
         Some((seed, path))
     };
     let (sender, reports) = mpsc::channel();
-    let mut found = FoundViolation::default();
+    let mut found = SearchResults::default();
     std::thread::scope(|scope| {
         for _ in 0..how.jobs {
             let sender = sender.clone();

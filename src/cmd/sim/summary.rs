@@ -9,7 +9,7 @@ use raftlens_analysis::internal::results::figures::count;
 use raftlens_store_sim::Violation;
 use serde_json::{Value, json};
 
-use super::search::FoundViolation;
+use super::search::SearchResults;
 use super::{labels, proof};
 
 /// A violation with its artifacts.
@@ -104,7 +104,7 @@ const SCRIPT_LINES_MAX: usize = 60;
 const SITUATIONS_MAX: usize = 5;
 
 /// Formats the statistics of all seeds.
-pub(crate) fn text(found: &FoundViolation, took: Duration) -> String {
+pub(crate) fn text(found: &SearchResults, took: Duration) -> String {
     let simulated_s = found.simulated_ns as f64 / 1e9;
     let times = simulated_s / took.as_secs_f64().max(1e-9);
     let mut out = String::new();
@@ -145,7 +145,7 @@ fn counts(counts: &BTreeMap<&'static str, u64>) -> String {
 }
 
 /// The statistics and violations as JSON.
-pub(crate) fn json(found: &FoundViolation, explained: &[Explained], took: Duration) -> Value {
+pub(crate) fn json(found: &SearchResults, explained: &[Explained], took: Duration) -> Value {
     let simulated_s = found.simulated_ns as f64 / 1e9;
     json!({
         "seeds": found.seeds,

@@ -43,7 +43,7 @@ pub fn read(bytes: &[u8]) {
 /// Returns a file with the figures of a run that has a span for each label.
 pub fn with_figures(bytes: &[u8], name: &str) -> Option<Vec<u8>> {
     let file = parse(bytes, name)?;
-    let nodes = file.charts.iter().flat_map(|chart| &chart.chart.boxes);
+    let nodes = file.charts.iter().flat_map(|chart| &chart.chart.nodes);
     let names = BTreeSet::from_iter(nodes.flat_map(|node| [&node.title, &node.id]));
 
     let spans = (1_u64..).zip(names).map(|(id, name)| Span {
@@ -78,6 +78,6 @@ fn parse_as_other_programs(text: &str, name: &str) -> Option<ChartFile> {
 fn shapes(file: &ChartFile) -> Vec<(usize, Vec<Vec<String>>)> {
     let charts = file.charts.iter().map(|chart| &chart.chart);
     charts
-        .map(|it| (it.arrows.len(), it.boxes.iter().map(|node| node.owner.clone()).collect()))
+        .map(|it| (it.edges.len(), it.nodes.iter().map(|node| node.owner.clone()).collect()))
         .collect()
 }

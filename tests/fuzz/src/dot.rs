@@ -24,7 +24,7 @@ pub fn read(bytes: &[u8]) {
 /// Checks that a graph can be measured and round-trips through DOT.
 fn check(graph: &FlowGraph) {
     let room = sized(graph);
-    for sized in &room.boxes {
+    for sized in &room.nodes {
         assert!(sized.size.width.is_finite() && sized.size.height > 0.0, "{:?}", sized.size);
         for port in &sized.ports {
             let (right, bottom) = (port.area.right(), port.area.bottom());

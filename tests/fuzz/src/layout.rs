@@ -50,11 +50,11 @@ pub fn graph(bytes: &[u8]) -> SizedGraph {
     }
     for _ in 0..nodes {
         let sized = sized_node(&mut source, clusters);
-        graph.boxes.push(sized);
+        graph.nodes.push(sized);
     }
     for _ in 0..source.below(2 * MAX_NODES) {
         let edge = sized_edge(&mut source, &graph);
-        graph.arrows.extend(edge);
+        graph.edges.extend(edge);
     }
     graph.hints = hints(&mut source, nodes);
     graph
@@ -81,10 +81,10 @@ fn sized_node(source: &mut Source<'_>, clusters: usize) -> SizedNode {
 }
 
 fn sized_edge(source: &mut Source<'_>, graph: &SizedGraph) -> Option<SizedEdge> {
-    let from = source.reference(graph.boxes.len())?;
-    let to = source.reference(graph.boxes.len())?;
-    let ports = |end: usize| graph.boxes.get(end).map_or(0, |sized| sized.ports.len());
-    let around = |end: usize| graph.boxes.get(end).and_then(|sized| sized.cluster);
+    let from = source.reference(graph.nodes.len())?;
+    let to = source.reference(graph.nodes.len())?;
+    let ports = |end: usize| graph.nodes.get(end).map_or(0, |sized| sized.ports.len());
+    let around = |end: usize| graph.nodes.get(end).and_then(|sized| sized.cluster);
     let hints = EdgeHints {
         weight: if source.chance(6) { source.side() } else { 1.0 },
         min_len: if source.chance(6) { source.below(5) as u32 } else { 1 },

@@ -71,8 +71,8 @@ pub mod format {
     pub use crate::format::time::{FIRST_NS, LAST_NS, MAX_SPAN_NS, Unit, advice_for};
     pub use crate::format::tracing_log::json::SpanLog;
     pub use crate::format::{
-        ChunkWriter, Compression, Detail, Fate, Format, FormatError, Interner, LogSource, Loss,
-        Losses, Notice, ReadReport, Warning, anomalies, count_spans, date_ns, detect,
+        ChunkWriter, Compression, Detail, Format, FormatError, Interner, LogSource, Loss, Losses,
+        Notice, Preservation, ReadReport, Warning, anomalies, count_spans, date_ns, detect,
         foreign_trace_id, losses, moment_ns, name_after_node, read, read_as, read_as_with_notices,
         read_partial, read_request, read_shown_as, read_with, read_with_notices, read_with_threads,
         remove_duplicates, split_shared_ids, stream, stream_as, stream_with, tell_nodes_apart,

@@ -31,11 +31,11 @@ fn add_chart<'c>(
     chart: &'c Chart,
 ) -> Vec<Option<NodeId>> {
     let mut nodes = Vec::new();
-    for node in &chart.boxes {
+    for node in &chart.nodes {
         nodes.push(*ids.entry(&node.id).or_insert_with(|| graph.add_node(FlowNode::from(node))));
     }
 
-    for edge in &chart.arrows {
+    for edge in &chart.edges {
         let (from_port, to_port) = (edge.from_port.clone(), edge.to_port.clone());
         let drawn = FlowEdge { from_port, to_port, ..FlowEdge::new(edge.kind) };
         graph.add_edge(nodes[edge.from], nodes[edge.to], drawn);

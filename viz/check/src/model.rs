@@ -77,7 +77,7 @@ impl Meaning {
 impl WrittenChart {
     /// Returns the name of a node in a report: its identity if it has one, or else its label.
     pub(super) fn title(&self, node: usize) -> &str {
-        let ChartNode { id, name, .. } = &self.chart.boxes[node];
+        let ChartNode { id, name, .. } = &self.chart.nodes[node];
         match self.nodes[node].label.first() {
             Some(label) if id == name && !id.contains("::") => label,
             _ => id,
@@ -86,7 +86,7 @@ impl WrittenChart {
 
     /// Whether it was saved from a call tree, which draws a selection of the calls.
     pub(super) fn is_call_tree(&self) -> bool {
-        self.chart.boxes.iter().any(|node| has_class(node, "step"))
+        self.chart.nodes.iter().any(|node| has_class(node, "step"))
     }
 }
 

@@ -44,7 +44,7 @@ pub(super) struct Claim {
 
 impl Names {
     pub(super) fn new(chart: &WrittenChart, node: usize) -> Names {
-        let (declared, written) = (&chart.chart.boxes[node], &chart.nodes[node]);
+        let (declared, written) = (&chart.chart.nodes[node], &chart.nodes[node]);
         let mut names = Names::default();
         if written.role == ModelRole::Ignored {
             return names;

@@ -21,11 +21,11 @@ impl WrittenChart {
             graph.nodes().map(|(id, it)| (it.identity.clone(), id)).collect();
 
         let nodes =
-            self.chart.boxes.iter().map(|node| ids.get(&node.name).or(ids.get(&node.id)).copied());
+            self.chart.nodes.iter().map(|node| ids.get(&node.name).or(ids.get(&node.id)).copied());
         let nodes = Vec::from_iter(nodes);
         mark(&mut graph, self, findings, &nodes);
 
-        for ((node, declared), found) in nodes.iter().zip(&self.chart.boxes).zip(&findings.nodes) {
+        for ((node, declared), found) in nodes.iter().zip(&self.chart.nodes).zip(&findings.nodes) {
             let Some(node) = *node else { continue };
             if found.calls > 0 {
                 let line = figures::line(found.calls, &found.latency);
@@ -78,7 +78,7 @@ pub(crate) fn mark(
     }
 
     for (edge, (declared, found)) in
-        chart.chart.arrows.iter().zip(chart.edges.iter().zip(&findings.edges))
+        chart.chart.edges.iter().zip(chart.edges.iter().zip(&findings.edges))
     {
         let Some((from, to)) = nodes[edge.from].zip(nodes[edge.to]) else { continue };
 

@@ -210,7 +210,7 @@ impl Judge<'_> {
         if let Some(code) = &self.code {
             // A weak match counts once a call fits it. So does a name that the source only calls.
             let matched = &code.matches[node];
-            let is_external = self.chart.chart.boxes[node].is_external();
+            let is_external = self.chart.chart.nodes[node].is_external();
             found.is_in_code = matched.is_certain()
                 || code.has_claimed_item(node)
                 || is_on_call && (matched.steps.len() == 1 || is_external);
@@ -266,7 +266,7 @@ impl Judge<'_> {
         let (line, title) = (self.chart.nodes[node].line, self.chart.title(node));
         let text = format!("node {title} is {}", meanings.join(", and "));
         self.findings.confirmed.push(Remark::new(line, title, text));
-        self.findings.report.boxes += 1;
+        self.findings.report.nodes += 1;
     }
 
     fn report_unknown_node(&mut self, node: usize) {
@@ -286,7 +286,7 @@ impl Judge<'_> {
         self.findings.unknown_nodes.push(Remark {
             candidates: candidates.cloned().unwrap_or_default(),
             is_expected: written.role == ModelRole::Ignored
-                || self.chart.chart.boxes[node].is_external(),
+                || self.chart.chart.nodes[node].is_external(),
             ..Remark::new(written.line, title, format!("node {title} {reason}"))
         });
     }
@@ -328,7 +328,7 @@ impl Judge<'_> {
                 };
                 let text = format!("edge {subject} {meaning}");
                 self.findings.confirmed.push(Remark::new(edge.line, subject, text));
-                self.findings.report.arrows += 1;
+                self.findings.report.edges += 1;
             } else if let Some(reason) =
                 self.objection(index, relations, allows_order || is_outcome)
             {

@@ -25,9 +25,9 @@ pub struct Chart {
     /// Its label, or its name without one.
     pub title: String,
     /// Nodes in file order.
-    pub boxes: Vec<ChartNode>,
+    pub nodes: Vec<ChartNode>,
     /// Edges in file order.
-    pub arrows: Vec<ChartEdge>,
+    pub edges: Vec<ChartEdge>,
 }
 
 /// A node of a reference chart.
@@ -119,8 +119,8 @@ impl From<&Chart> for Flowchart {
     fn from(chart: &Chart) -> Flowchart {
         let mut graph = Flowchart::new(chart.title.clone());
         let ids: Vec<_> =
-            chart.boxes.iter().map(|chart_node| graph.add_node(flow_node(chart_node))).collect();
-        for edge in &chart.arrows {
+            chart.nodes.iter().map(|chart_node| graph.add_node(flow_node(chart_node))).collect();
+        for edge in &chart.edges {
             let flow_edge = FlowEdge {
                 from_port: edge.from_port.clone(),
                 to_port: edge.to_port.clone(),

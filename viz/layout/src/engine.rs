@@ -86,7 +86,7 @@ pub enum LayoutError {
 
 /// Rejects graphs that no engine could lay out.
 pub fn validate(graph: &SizedGraph) -> Result<(), LayoutError> {
-    let (nodes, edges) = (graph.boxes.len(), graph.arrows.len());
+    let (nodes, edges) = (graph.nodes.len(), graph.edges.len());
     if nodes > MAX_NODES || edges > MAX_EDGES {
         return Err(LayoutError::TooLarge { boxes: nodes, arrows: edges });
     }
@@ -95,7 +95,7 @@ pub fn validate(graph: &SizedGraph) -> Result<(), LayoutError> {
         // Allow only smaller indices, so that a cluster cannot contain itself.
         check_reference("cluster", index, "cluster", cluster.parent, index)?;
     }
-    for (index, sized) in graph.boxes.iter().enumerate() {
+    for (index, sized) in graph.nodes.iter().enumerate() {
         check_size("node", index, sized.size)?;
         check_reference("node", index, "cluster", sized.cluster, graph.clusters.len())?;
         if let Some(y) = sized.anchor {
@@ -106,19 +106,19 @@ pub fn validate(graph: &SizedGraph) -> Result<(), LayoutError> {
             check_size("port of node", index, Size { width: area.width, height: area.height })?;
         }
     }
-    for (index, edge) in graph.arrows.iter().enumerate() {
+    for (index, edge) in graph.edges.iter().enumerate() {
         check_size("label of edge", index, edge.label.unwrap_or_default())?;
         for cluster in [edge.hints.from_cluster, edge.hints.to_cluster] {
             check_reference("edge", index, "cluster", cluster, graph.clusters.len())?;
         }
         for (end, port) in [(edge.from, edge.from_port), (edge.to, edge.to_port)] {
-            check_reference("edge", index, "node", Some(end), graph.boxes.len())?;
-            check_reference("edge", index, "port", port, graph.boxes[end].ports.len())?;
+            check_reference("edge", index, "node", Some(end), graph.nodes.len())?;
+            check_reference("edge", index, "port", port, graph.nodes[end].ports.len())?;
         }
     }
     for (index, (_, group)) in graph.hints.ranks.iter().enumerate() {
         for member in group {
-            check_reference("rank group", index, "node", Some(*member), graph.boxes.len())?;
+            check_reference("rank group", index, "node", Some(*member), graph.nodes.len())?;
         }
     }
     Ok(())

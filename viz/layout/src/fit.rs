@@ -30,7 +30,7 @@ fn place_to_fit_viewport(
 ) -> Result<Placed, LayoutError> {
     let horizontal = engine.place(graph)?;
     let scale = horizontal.size.scale_to_fit(viewport);
-    if scale >= MIN_LEGIBLE_SCALE || graph.boxes.len() > MAX_NODES {
+    if scale >= MIN_LEGIBLE_SCALE || graph.nodes.len() > MAX_NODES {
         return Ok(horizontal);
     }
     graph.hints.direction = Direction::TopDown;
@@ -54,27 +54,27 @@ const MIRROR_THRESHOLD: f64 = 0.6;
 
 /// Whether the entry node of a top-to-bottom layout is on the right.
 fn entry_is_on_right(graph: &SizedGraph, placed: &Placed) -> bool {
-    let mut degrees = vec![(0, 0); graph.boxes.len()];
-    for edge in graph.arrows.iter().filter(|edge| edge.from != edge.to) {
+    let mut degrees = vec![(0, 0); graph.nodes.len()];
+    for edge in graph.edges.iter().filter(|edge| edge.from != edge.to) {
         degrees[edge.from].0 += 1;
         degrees[edge.to].1 += 1;
     }
     let entries = (0..degrees.len()).filter(|at| matches!(degrees[*at], (1.., 0)));
     let first = entries.min_by(|a, b| {
-        let height = |at: &usize| placed.boxes[*at].y;
+        let height = |at: &usize| placed.nodes[*at].y;
         height(a).total_cmp(&height(b)).then(degrees[*b].0.cmp(&degrees[*a].0))
     });
-    first.is_some_and(|at| placed.boxes[at].center().x > placed.size.width * MIRROR_THRESHOLD)
+    first.is_some_and(|at| placed.nodes[at].center().x > placed.size.width * MIRROR_THRESHOLD)
 }
 
 /// Mirrors a layout horizontally.
 fn mirror(placed: &mut Placed) {
     let width = placed.size.width;
-    let labels = placed.arrows.iter_mut().filter_map(|edge| edge.label.as_mut());
-    for rect in placed.boxes.iter_mut().chain(&mut placed.clusters).chain(labels) {
+    let labels = placed.edges.iter_mut().filter_map(|edge| edge.label.as_mut());
+    for rect in placed.nodes.iter_mut().chain(&mut placed.clusters).chain(labels) {
         rect.x = width - rect.right();
     }
-    for at in placed.arrows.iter_mut().flat_map(|edge| &mut edge.points) {
+    for at in placed.edges.iter_mut().flat_map(|edge| &mut edge.points) {
         at.x = width - at.x;
     }
 }
@@ -91,8 +91,8 @@ mod tests {
         let chain = (1..depth).map(|to| edge(to - 1, to));
         let leaves = (0..fan_out).map(|at| edge(depth - 1, depth + at));
         SizedGraph {
-            boxes: vec![SizedNode { size, ..SizedNode::default() }; depth + fan_out],
-            arrows: chain.chain(leaves).collect(),
+            nodes: vec![SizedNode { size, ..SizedNode::default() }; depth + fan_out],
+            edges: chain.chain(leaves).collect(),
             ..SizedGraph::default()
         }
     }
@@ -124,7 +124,7 @@ mod tests {
         mirror(&mut placed);
         assert!(entry_is_on_right(&graph, &placed) && placed != before);
         mirror(&mut placed);
-        assert_eq!(placed.boxes, before.boxes);
+        assert_eq!(placed.nodes, before.nodes);
     }
 
     #[test]

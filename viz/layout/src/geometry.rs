@@ -262,11 +262,11 @@ pub struct Hints {
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct SizedGraph {
     /// Nodes in insertion order, which breaks ties.
-    pub boxes: Vec<SizedNode>,
+    pub nodes: Vec<SizedNode>,
     /// Clusters, parents before children.
     pub clusters: Vec<SizedCluster>,
     /// Edges.
-    pub arrows: Vec<SizedEdge>,
+    pub edges: Vec<SizedEdge>,
     /// Graph-level layout hints.
     pub hints: Hints,
 }
@@ -286,18 +286,18 @@ pub struct Placed {
     /// Size of the drawing; everything lies between the origin and this.
     pub size: Size,
     /// Same order as in the input.
-    pub boxes: Vec<Rect>,
+    pub nodes: Vec<Rect>,
     /// Same order as in the input.
     pub clusters: Vec<Rect>,
     /// Same order as in the input.
-    pub arrows: Vec<PlacedEdge>,
+    pub edges: Vec<PlacedEdge>,
 }
 
 impl SizedGraph {
     /// Returns the clusters that enclose a node, innermost first.
     pub fn clusters_of(&self, index: usize) -> Vec<usize> {
         let mut ancestors = Vec::new();
-        let mut next = self.boxes[index].cluster;
+        let mut next = self.nodes[index].cluster;
         while let Some(cluster) = next {
             ancestors.push(cluster);
             next = self.clusters[cluster].parent;
@@ -311,22 +311,22 @@ impl Placed {
     pub fn normalize(&mut self) {
         let (mut left, mut top) = (f64::INFINITY, f64::INFINITY);
         let (mut right, mut bottom) = (f64::NEG_INFINITY, f64::NEG_INFINITY);
-        let labels = self.arrows.iter().filter_map(|edge| edge.label.as_ref());
-        for rect in self.boxes.iter().chain(&self.clusters).chain(labels) {
+        let labels = self.edges.iter().filter_map(|edge| edge.label.as_ref());
+        for rect in self.nodes.iter().chain(&self.clusters).chain(labels) {
             (left, top) = (left.min(rect.x), top.min(rect.y));
             (right, bottom) = (right.max(rect.right()), bottom.max(rect.bottom()));
         }
-        for point in self.arrows.iter().flat_map(|edge| &edge.points) {
+        for point in self.edges.iter().flat_map(|edge| &edge.points) {
             (left, top) = (left.min(point.x), top.min(point.y));
             (right, bottom) = (right.max(point.x), bottom.max(point.y));
         }
         if left > right {
             return;
         }
-        for rect in self.boxes.iter_mut().chain(&mut self.clusters) {
+        for rect in self.nodes.iter_mut().chain(&mut self.clusters) {
             *rect = rect.moved(-left, -top);
         }
-        for edge in &mut self.arrows {
+        for edge in &mut self.edges {
             edge.label = edge.label.map(|rect| rect.moved(-left, -top));
             for point in &mut edge.points {
                 *point = Point { x: point.x - left, y: point.y - top };

@@ -26,7 +26,7 @@ pub fn layout_json(graph: &SizedGraph, placed: &Placed, names: &[String]) -> Str
 
 fn nodes(placed: &Placed, names: &[String]) -> Vec<Value> {
     let mut nodes = Vec::new();
-    for (index, rect) in placed.boxes.iter().enumerate() {
+    for (index, rect) in placed.nodes.iter().enumerate() {
         let name = names.get(index).cloned().unwrap_or_else(|| format!("box {index}"));
         let middle = rect.center();
         nodes.push(json!({
@@ -43,7 +43,7 @@ fn nodes(placed: &Placed, names: &[String]) -> Vec<Value> {
 
 fn clusters(graph: &SizedGraph, placed: &Placed) -> Vec<Value> {
     let mut members = vec![Vec::new(); graph.clusters.len()];
-    for index in 0..graph.boxes.len() {
+    for index in 0..graph.nodes.len() {
         for cluster in graph.clusters_of(index) {
             members[cluster].push(index);
         }
@@ -63,7 +63,7 @@ fn clusters(graph: &SizedGraph, placed: &Placed) -> Vec<Value> {
 
 fn edges(graph: &SizedGraph, placed: &Placed) -> Vec<Value> {
     let mut edges = Vec::new();
-    for (sized, route) in graph.arrows.iter().zip(&placed.arrows) {
+    for (sized, route) in graph.edges.iter().zip(&placed.edges) {
         let points: Vec<Value> =
             route.flattened().iter().map(|Point { x, y }| json!([round(*x), round(*y)])).collect();
         edges.push(json!({ "tail": sized.from, "head": sized.to, "pts": points }));

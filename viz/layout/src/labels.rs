@@ -16,27 +16,27 @@ const SIDE_GAP: f64 = 2.0;
 /// Gives every label of `graph` a non-overlapping position.
 pub fn place_labels(graph: &SizedGraph, placed: &mut Placed) {
     let mut occupied = OccupiedSpace::new(graph, placed);
-    let wanted: Vec<Option<Size>> = graph.arrows.iter().map(|edge| edge.label).collect();
+    let wanted: Vec<Option<Size>> = graph.edges.iter().map(|edge| edge.label).collect();
     // Well-placed labels go first, so that they are not displaced.
     let mut unplaced = Vec::new();
     for (index, size) in wanted.iter().enumerate() {
         let Some(size) = size else {
-            placed.arrows[index].label = None;
+            placed.edges[index].label = None;
             continue;
         };
-        match placed.arrows[index].label.filter(|rect| occupied.is_free(rect)) {
+        match placed.edges[index].label.filter(|rect| occupied.is_free(rect)) {
             Some(rect) => occupied.add(rect),
             None => unplaced.push((index, *size)),
         }
     }
     for (index, size) in unplaced {
-        let edge = &placed.arrows[index];
-        let is_loop = graph.arrows[index].from == graph.arrows[index].to;
+        let edge = &placed.edges[index];
+        let is_loop = graph.edges[index].from == graph.edges[index].to;
         let beside =
             if is_loop || is_short(edge, size) { beside_edge(edge, size, &occupied) } else { None };
         let rect = beside.unwrap_or_else(|| nearest_free_position(edge, size, &occupied));
         occupied.add(rect);
-        placed.arrows[index].label = Some(rect);
+        placed.edges[index].label = Some(rect);
     }
 }
 
@@ -51,7 +51,7 @@ const CELL: f64 = 120.0;
 impl OccupiedSpace {
     fn new(graph: &SizedGraph, placed: &Placed) -> OccupiedSpace {
         let mut occupied = OccupiedSpace { cells: std::collections::HashMap::new() };
-        for rect in &placed.boxes {
+        for rect in &placed.nodes {
             occupied.add(*rect);
         }
         for (cluster, rect) in graph.clusters.iter().zip(&placed.clusters) {

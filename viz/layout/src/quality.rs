@@ -36,9 +36,9 @@ const MAX_CELLS: f64 = 2_000.0;
 #[derive(Clone, Copy, Debug, PartialEq, Default)]
 pub struct Quality {
     /// Number of positioned nodes.
-    pub boxes: usize,
+    pub nodes: usize,
     /// Number of routed edges.
-    pub arrows: usize,
+    pub edges: usize,
     /// Number of positioned clusters.
     pub clusters: usize,
     /// Edge crossings, except near a node that both edges share.
@@ -73,8 +73,8 @@ impl Add for Quality {
 
     fn add(self, other: Quality) -> Quality {
         Quality {
-            boxes: self.boxes + other.boxes,
-            arrows: self.arrows + other.arrows,
+            nodes: self.nodes + other.nodes,
+            edges: self.edges + other.edges,
             clusters: self.clusters + other.clusters,
             crossings: self.crossings + other.crossings,
             independent_crossings: self.independent_crossings + other.independent_crossings,
@@ -104,12 +104,12 @@ pub fn quality(graph: &SizedGraph, placed: &Placed) -> Quality {
     let Placed { size, .. } = placed;
     let drawing = Drawing::new(graph, placed);
     let drawn = drawing.routes.len();
-    let expected = graph.boxes.len() + graph.clusters.len() + graph.arrows.len();
+    let expected = graph.nodes.len() + graph.clusters.len() + graph.edges.len();
     let (nodes, clusters) =
         (drawing.nodes.iter().flatten().count(), drawing.clusters.iter().flatten().count());
     let mut quality = Quality {
-        boxes: nodes,
-        arrows: drawn,
+        nodes: nodes,
+        edges: drawn,
         clusters,
         area: size.width * size.height / 1e6,
         lost: expected.saturating_sub(nodes + clusters + drawn),
@@ -157,8 +157,8 @@ impl Drawing {
             let position = |index: usize| positions.get(index).copied().filter(is_finite);
             (0..count).map(position).collect()
         };
-        let ends = |index: usize| graph.boxes.get(index).map(|_| index);
-        let routes = graph.arrows.iter().zip(&placed.arrows).filter_map(|(sized, edge)| {
+        let ends = |index: usize| graph.nodes.get(index).map(|_| index);
+        let routes = graph.edges.iter().zip(&placed.edges).filter_map(|(sized, edge)| {
             let finite = edge.points.iter().all(|point| point.x.is_finite() && point.y.is_finite());
             (finite && edge.points.len() > 1).then_some(())?;
             // Round corners, as they are drawn.
@@ -175,10 +175,10 @@ impl Drawing {
             std::iter::successors(first, |cluster| parents[*cluster]).collect()
         };
         Drawing {
-            nodes: rects(&placed.boxes, graph.boxes.len()),
+            nodes: rects(&placed.nodes, graph.nodes.len()),
             clusters: rects(&placed.clusters, graph.clusters.len()),
             routes: routes.collect(),
-            node_clusters: graph.boxes.iter().map(|sized| chain(sized.cluster)).collect(),
+            node_clusters: graph.nodes.iter().map(|sized| chain(sized.cluster)).collect(),
             parents,
         }
     }

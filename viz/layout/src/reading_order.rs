@@ -26,7 +26,7 @@ pub fn reading_order(graph: &SizedGraph) -> ReadingOrder {
     let mut levels = children(graph);
     let mut level_edges: Vec<Vec<(Child, Child)>> = vec![Vec::new(); levels.len()];
     let divergences: Vec<_> =
-        graph.arrows.iter().map(|edge| diverging_children(graph, edge.from, edge.to)).collect();
+        graph.edges.iter().map(|edge| diverging_children(graph, edge.from, edge.to)).collect();
     for (level, from, to) in divergences.iter().flatten() {
         level_edges[*level].push((*from, *to));
     }
@@ -48,7 +48,7 @@ impl ChildNumbers {
     fn new(graph: &SizedGraph) -> Self {
         let none = usize::MAX;
         ChildNumbers {
-            nodes: vec![none; graph.boxes.len()],
+            nodes: vec![none; graph.nodes.len()],
             clusters: vec![none; graph.clusters.len()],
         }
     }
@@ -65,16 +65,16 @@ impl ChildNumbers {
 /// one that reaches the most nodes. Input order is unsuitable, because a trace starts with whatever
 /// ran first, often a background task.
 fn preorder_numbers(graph: &SizedGraph) -> Vec<usize> {
-    let mut next = vec![Vec::new(); graph.boxes.len()];
-    let mut has_caller = vec![false; graph.boxes.len()];
-    for edge in &graph.arrows {
+    let mut next = vec![Vec::new(); graph.nodes.len()];
+    let mut has_caller = vec![false; graph.nodes.len()];
+    for edge in &graph.edges {
         next[edge.from].push(edge.to);
         has_caller[edge.to] |= edge.from != edge.to;
     }
     let (mut entries, rest): (Vec<usize>, Vec<usize>) =
-        (0..graph.boxes.len()).partition(|index| !has_caller[*index]);
-    if entries.len() * (graph.boxes.len() + graph.arrows.len()) <= MAX_STEPS {
-        let mut seen = vec![usize::MAX; graph.boxes.len()];
+        (0..graph.nodes.len()).partition(|index| !has_caller[*index]);
+    if entries.len() * (graph.nodes.len() + graph.edges.len()) <= MAX_STEPS {
+        let mut seen = vec![usize::MAX; graph.nodes.len()];
         // The sort is stable, so entries with equal reach stay in insertion order.
         entries.sort_by_cached_key(|entry| {
             std::cmp::Reverse(depth_first(&next, *entry, |index| {
@@ -82,7 +82,7 @@ fn preorder_numbers(graph: &SizedGraph) -> Vec<usize> {
             }))
         });
     }
-    let mut number = vec![usize::MAX; graph.boxes.len()];
+    let mut number = vec![usize::MAX; graph.nodes.len()];
     let mut count = 0;
     for start in entries.into_iter().chain(rest) {
         depth_first(&next, start, |index| {
@@ -130,7 +130,7 @@ fn first_discovered(graph: &SizedGraph, discovered: &[usize]) -> ChildNumbers {
 fn children(graph: &SizedGraph) -> Vec<Vec<Child>> {
     let mut levels = vec![Vec::new(); graph.clusters.len() + 1];
     let level_of = |cluster: Option<usize>| cluster.map_or(0, |cluster| cluster + 1);
-    for (index, sized) in graph.boxes.iter().enumerate() {
+    for (index, sized) in graph.nodes.iter().enumerate() {
         levels[level_of(sized.cluster)].push(Child::Node(index));
     }
     for (index, cluster) in graph.clusters.iter().enumerate() {
@@ -261,11 +261,11 @@ mod tests {
                 .iter()
                 .map(|parent| SizedCluster { parent: *parent, ..SizedCluster::default() })
                 .collect(),
-            boxes: nodes
+            nodes: nodes
                 .iter()
                 .map(|cluster| SizedNode { cluster: *cluster, ..SizedNode::default() })
                 .collect(),
-            arrows: edges
+            edges: edges
                 .iter()
                 .map(|(from, to)| SizedEdge { from: *from, to: *to, ..SizedEdge::default() })
                 .collect(),

@@ -14,8 +14,8 @@ const TOLERANCE: f64 = 0.5;
 pub fn layout_violations(graph: &SizedGraph, placed: &Placed) -> Vec<String> {
     let mut violations = Vec::new();
     // With lists of other lengths, the comparisons below would silently skip some.
-    let counts = (placed.boxes.len(), placed.clusters.len(), placed.arrows.len());
-    if counts != (graph.boxes.len(), graph.clusters.len(), graph.arrows.len()) {
+    let counts = (placed.nodes.len(), placed.clusters.len(), placed.edges.len());
+    if counts != (graph.nodes.len(), graph.clusters.len(), graph.edges.len()) {
         return vec!["nodes, clusters or edges were lost".to_owned()];
     }
     check_bounds(placed, &mut violations);
@@ -29,14 +29,14 @@ pub fn layout_violations(graph: &SizedGraph, placed: &Placed) -> Vec<String> {
 /// Checks that everything has finite coordinates inside the drawing.
 fn check_bounds(placed: &Placed, violations: &mut Vec<String>) {
     let whole = Rect { x: 0.0, y: 0.0, width: placed.size.width, height: placed.size.height };
-    let labels = placed.arrows.iter().filter_map(|edge| edge.label.as_ref());
-    for rect in placed.boxes.iter().chain(&placed.clusters).chain(labels) {
+    let labels = placed.edges.iter().filter_map(|edge| edge.label.as_ref());
+    for rect in placed.nodes.iter().chain(&placed.clusters).chain(labels) {
         // NaN fails every comparison, so it is caught here as well.
         if !whole.contains(rect, TOLERANCE) {
             violations.push(format!("{rect:?} is outside the drawing"));
         }
     }
-    for point in placed.arrows.iter().flat_map(|edge| &edge.points) {
+    for point in placed.edges.iter().flat_map(|edge| &edge.points) {
         let at = Rect { x: point.x, y: point.y, width: 0.0, height: 0.0 };
         if !whole.contains(&at, TOLERANCE) {
             violations.push(format!("{point:?} is outside the drawing"));
@@ -46,13 +46,13 @@ fn check_bounds(placed: &Placed, violations: &mut Vec<String>) {
 
 /// Checks that nodes keep their sizes, do not overlap, and are inside exactly their own clusters.
 fn check_nodes(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<String>) {
-    for (index, (sized, rect)) in graph.boxes.iter().zip(&placed.boxes).enumerate() {
+    for (index, (sized, rect)) in graph.nodes.iter().zip(&placed.nodes).enumerate() {
         let same = (sized.size.width - rect.width).abs() < TOLERANCE
             && (sized.size.height - rect.height).abs() < TOLERANCE;
         if !same {
             violations.push(format!("node {index} was resized"));
         }
-        for (other, other_rect) in placed.boxes.iter().enumerate().skip(index + 1) {
+        for (other, other_rect) in placed.nodes.iter().enumerate().skip(index + 1) {
             if rect.overlaps(other_rect, TOLERANCE) {
                 violations.push(format!("nodes {index} and {other} overlap"));
             }
@@ -101,7 +101,7 @@ fn check_clusters(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<Stri
 
 /// Checks that edges attach to their endpoints and avoid unrelated nodes and clusters.
 fn check_edges(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<String>) {
-    for (index, (sized, edge)) in graph.arrows.iter().zip(&placed.arrows).enumerate() {
+    for (index, (sized, edge)) in graph.edges.iter().zip(&placed.edges).enumerate() {
         let (Some(first), Some(last)) = (edge.points.first(), edge.points.last()) else {
             violations.push(format!("edge {index} was not routed"));
             continue;
@@ -114,13 +114,13 @@ fn check_edges(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<String>
             // An edge may be clipped to the border of a cluster around its endpoint.
             let border = border.and_then(|cluster| placed.clusters.get(cluster));
             let ends_at_border = border.is_some_and(|cluster| distance(point, cluster) < 2.0);
-            if distance(point, &placed.boxes[end]) > 2.0 && !ends_at_border {
+            if distance(point, &placed.nodes[end]) > 2.0 && !ends_at_border {
                 violations.push(format!("edge {index} does not end at node {end}"));
             }
         }
         let intersects =
             |rect: &Rect| edge.points.windows(2).any(|pair| crosses(&pair[0], &pair[1], rect));
-        for (other, rect) in placed.boxes.iter().enumerate() {
+        for (other, rect) in placed.nodes.iter().enumerate() {
             if other != sized.from && other != sized.to && intersects(rect) {
                 violations.push(format!("edge {index} passes through node {other}"));
             }
@@ -137,14 +137,14 @@ fn check_edges(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<String>
 
 /// Checks that all labels are placed and overlap neither nodes nor each other.
 fn check_labels(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<String>) {
-    let labels: Vec<(usize, &Rect)> = (placed.arrows.iter().enumerate())
+    let labels: Vec<(usize, &Rect)> = (placed.edges.iter().enumerate())
         .filter_map(|(index, edge)| edge.label.as_ref().map(|rect| (index, rect)))
         .collect();
-    if labels.len() != graph.arrows.iter().filter(|edge| edge.label.is_some()).count() {
+    if labels.len() != graph.edges.iter().filter(|edge| edge.label.is_some()).count() {
         violations.push("labels were lost".to_owned());
     }
     for (position, (index, rect)) in labels.iter().enumerate() {
-        if let Some(other) = placed.boxes.iter().position(|other| other.overlaps(rect, TOLERANCE)) {
+        if let Some(other) = placed.nodes.iter().position(|other| other.overlaps(rect, TOLERANCE)) {
             violations.push(format!("label of edge {index} covers node {other}"));
         }
         for (other, other_rect) in &labels[position + 1..] {
@@ -200,17 +200,17 @@ mod tests {
         let sized = SizedNode { size, ..SizedNode::default() };
         let label = Some(Size { width: 4.0, height: 4.0 });
         let graph = SizedGraph {
-            boxes: vec![sized.clone(), sized],
+            nodes: vec![sized.clone(), sized],
             clusters: vec![],
-            arrows: vec![SizedEdge { from: 0, to: 1, label, ..SizedEdge::default() }],
+            edges: vec![SizedEdge { from: 0, to: 1, label, ..SizedEdge::default() }],
             ..SizedGraph::default()
         };
         let rect = |x: f64| Rect { x, y: 0.0, width: 10.0, height: 10.0 };
         let mut placed = Placed {
             size: Size { width: 40.0, height: 10.0 },
-            boxes: vec![rect(0.0), rect(30.0)],
+            nodes: vec![rect(0.0), rect(30.0)],
             clusters: vec![],
-            arrows: vec![PlacedEdge {
+            edges: vec![PlacedEdge {
                 points: vec![Point { x: 10.0, y: 5.0 }, Point { x: 30.0, y: 5.0 }],
                 label: Some(Rect { x: 18.0, y: 3.0, width: 4.0, height: 4.0 }),
             }],
@@ -226,16 +226,16 @@ mod tests {
 
     #[test]
     fn every_kind_of_violation_is_found() {
-        assert!(violations_after(|placed| placed.boxes[1].x = 5.0)[0].contains("overlap"));
-        assert!(violations_after(|placed| placed.boxes[1].x = f64::NAN)[0].contains("outside"));
-        assert!(violations_after(|placed| placed.boxes[1].width = 7.0)[0].contains("resized"));
+        assert!(violations_after(|placed| placed.nodes[1].x = 5.0)[0].contains("overlap"));
+        assert!(violations_after(|placed| placed.nodes[1].x = f64::NAN)[0].contains("outside"));
+        assert!(violations_after(|placed| placed.nodes[1].width = 7.0)[0].contains("resized"));
         expect!["edge 0 does not end at node 0"]
-            .assert_eq(&violations_after(|placed| placed.arrows[0].points[0].x = 15.0)[0]);
-        assert!(violations_after(|placed| placed.arrows[0].label = None)[0].contains("lost"));
+            .assert_eq(&violations_after(|placed| placed.edges[0].points[0].x = 15.0)[0]);
+        assert!(violations_after(|placed| placed.edges[0].label = None)[0].contains("lost"));
         let on_node = Rect { x: 8.0, y: 3.0, width: 4.0, height: 4.0 };
         assert!(
-            violations_after(|placed| placed.arrows[0].label = Some(on_node))[0].contains("covers")
+            violations_after(|placed| placed.edges[0].label = Some(on_node))[0].contains("covers")
         );
-        assert!(violations_after(|placed| placed.arrows.clear())[0].contains("lost"));
+        assert!(violations_after(|placed| placed.edges.clear())[0].contains("lost"));
     }
 }

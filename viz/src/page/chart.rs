@@ -54,7 +54,7 @@ pub(super) fn chart(page: &Content, rows: &Rows<'_>, expand: &str) -> Option<Cha
         open: expand.to_owned(),
         width: size.width,
         height: size.height,
-        boxes: graph.nodes().zip(&placed.boxes).map(|((id, _), rect)| node(id, rect)).collect(),
+        boxes: graph.nodes().zip(&placed.nodes).map(|((id, _), rect)| node(id, rect)).collect(),
         ids: page.live.is_some().then(ids),
         svg,
     })

@@ -16,8 +16,8 @@ use rocksdb::{ColumnFamily, DB, ReadOptions, WriteOptions};
 use tokio::sync::oneshot;
 
 use super::{
-    Care, Durability, Engine, EngineError, EngineSnapshot, EngineUsage, Family, MAX_KEY_BYTES,
-    Visit, WriteBatch, WriteOp,
+    Durability, Engine, EngineError, EngineSnapshot, EngineUsage, Family, MAX_KEY_BYTES,
+    StatisticsLevel, Visit, WriteBatch, WriteOp,
 };
 pub use options::{BlockCache, RocksOptions};
 pub(crate) use usage::write_times;
@@ -208,8 +208,12 @@ impl Engine for RocksEngine {
         self.opened.scan(Range { family, from, to }, ReadOptions::default(), visit)
     }
 
-    fn measure<R>(&self, care: Care, read: impl FnOnce(&Self) -> R) -> (R, EngineUsage) {
-        usage::measure(care, || read(self))
+    fn measure<R>(
+        &self,
+        level: StatisticsLevel,
+        read: impl FnOnce(&Self) -> R,
+    ) -> (R, EngineUsage) {
+        usage::measure(level, || read(self))
     }
 
     fn has_room(&self, bytes: u64) -> bool {
@@ -269,8 +273,12 @@ impl EngineSnapshot for RocksSnapshot {
         self.0.borrow_owner().scan(Range { family, from, to }, options, visit)
     }
 
-    fn measure<R>(&self, care: Care, read: impl FnOnce(&Self) -> R) -> (R, EngineUsage) {
-        usage::measure(care, || read(self))
+    fn measure<R>(
+        &self,
+        level: StatisticsLevel,
+        read: impl FnOnce(&Self) -> R,
+    ) -> (R, EngineUsage) {
+        usage::measure(level, || read(self))
     }
 }
 

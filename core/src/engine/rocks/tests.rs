@@ -142,17 +142,17 @@ fn block_cache_misses_are_counted_and_optionally_timed() {
         batch.put(Family::Data, format!("{key:03}"), vec![b'.'; 4096]);
     }
     engine.write(&batch, Durability::Unsynced).unwrap();
-    let get = |care| {
+    let get = |level| {
         let snapshot = engine.snapshot();
-        let (found, used) = snapshot.measure(care, |snapshot| snapshot.get(Family::Data, b"100"));
+        let (found, used) = snapshot.measure(level, |snapshot| snapshot.get(Family::Data, b"100"));
         assert!(found.unwrap().is_some());
         used
     };
-    assert_eq!(get(Care::Counts), EngineUsage::default(), "it is in memory");
+    assert_eq!(get(StatisticsLevel::Counts), EngineUsage::default(), "it is in memory");
     engine.opened.db.flush().unwrap();
     let scan = || {
         let mut found = 0;
-        let (scanned, used) = engine.snapshot().measure(Care::Times, |snapshot| {
+        let (scanned, used) = engine.snapshot().measure(StatisticsLevel::Times, |snapshot| {
             snapshot.scan(Family::Data, b"", b"", &mut |_, _| {
                 found += 1;
                 true
@@ -166,7 +166,7 @@ fn block_cache_misses_are_counted_and_optionally_timed() {
     assert!(used.block_reads >= 200 && used.block_bytes > 200 * 4096, "{used:?}");
     assert!(used.block_read.unwrap() > Duration::ZERO, "{used:?}");
     // The end of the scan is cached, and timing has been switched off again.
-    let used = get(Care::Counts);
+    let used = get(StatisticsLevel::Counts);
     assert!(used.block_reads >= 1 && used.block_read.is_none(), "{used:?}");
     assert_eq!((used.tombstones, used.keys), (0, None));
 }
@@ -182,7 +182,7 @@ fn deleted_keys_that_a_scan_passes_are_counted() {
     engine.write(&batch, Durability::Unsynced).unwrap();
     put(&engine, "x", Durability::Unsynced);
     let scan = |from: &[u8]| {
-        let (_, used) = engine.snapshot().measure(Care::Counts, |snapshot| {
+        let (_, used) = engine.snapshot().measure(StatisticsLevel::Counts, |snapshot| {
             snapshot.scan(Family::Data, from, b"", &mut |_, _| true).unwrap();
         });
         used.tombstones

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use rocksdb::perf::{PerfContext, PerfMetric, PerfStatsLevel, set_perf_stats};
 
-use super::super::{Care, EngineUsage, WriteTimes};
+use super::super::{EngineUsage, StatisticsLevel, WriteTimes};
 use crate::clock::{Clock as _, MonotonicRawClock};
 
 /// The perf level for counts and wall times, without mutex times. RocksDB added a level (writer
@@ -47,25 +47,25 @@ pub(crate) fn write_times() -> WriteTimes {
 }
 
 /// Runs `read` on this thread and returns its statistics. Reads three counters twice.
-pub(super) fn measure<R>(care: Care, read: impl FnOnce() -> R) -> (R, EngineUsage) {
-    let before = used(care);
-    if care == Care::Times {
+pub(super) fn measure<R>(level: StatisticsLevel, read: impl FnOnce() -> R) -> (R, EngineUsage) {
+    let before = used(level);
+    if level == StatisticsLevel::Times {
         set_perf_stats(TIMES);
     }
     let found = read();
-    if care == Care::Times {
+    if level == StatisticsLevel::Times {
         // Restore the default level.
         set_perf_stats(PerfStatsLevel::EnableCount);
     }
-    (found, used(care).since(before))
+    (found, used(level).since(before))
 }
 
 /// This thread's cumulative statistics.
-fn used(care: Care) -> EngineUsage {
+fn used(level: StatisticsLevel) -> EngineUsage {
     let used = CONTEXT.try_with(|context| EngineUsage {
         block_reads: context.metric(PerfMetric::BlockReadCount),
         block_bytes: context.metric(PerfMetric::BlockReadByte),
-        block_read: (care == Care::Times)
+        block_read: (level == StatisticsLevel::Times)
             .then(|| BLOCK_READ_TIMERS.into_iter().map(|time| context.metric(time)).sum())
             .map(Duration::from_nanos),
         tombstones: context.metric(PerfMetric::InternalDeleteSkippedCount),

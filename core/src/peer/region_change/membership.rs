@@ -15,7 +15,7 @@ use crate::peer_storage::{ApplyState, TombstoneReason, conf_state, load_region_s
 use crate::region::{PeerMeta, PeerRole, Region, RegionEpoch};
 use crate::request::LogCommand;
 use crate::request::admin::{AdminCommand, ChangePeers, PeerChangeKind};
-use crate::router::message::{Fate, Payload, RaftMessage};
+use crate::router::message::{Payload, RaftMessage, StalePeerMessage};
 use crate::rules::fail_point;
 
 impl<E: Engine> Peer<E> {
@@ -248,21 +248,21 @@ impl<E: Engine> Peer<E> {
         }
         let storage = self.storage();
         let (index, term) = (storage.applied_index(), storage.applied_index_term());
-        let is_query = matches!(message.payload, Payload::Fate(_));
-        let fate = match self.region().peer(message.from.peer_id()) {
-            None => Fate::Removed { index, term },
+        let is_query = matches!(message.payload, Payload::StalePeer(_));
+        let report = match self.region().peer(message.from.peer_id()) {
+            None => StalePeerMessage::Removed { index, term },
             Some(_) if (is_for_other || is_query) && reports_commit_index(ctx) => {
-                Fate::Committed { index, term }
+                StalePeerMessage::Committed { index, term }
             }
             Some(_) => return,
         };
-        let response = self.extra_message(ctx, message.from, Payload::Fate(Box::new(fate)));
+        let response = self.extra_message(ctx, message.from, Payload::StalePeer(Box::new(report)));
         ctx.effects.messages.push(response);
     }
 
     /// Checks this peer's membership after a message implied that it was removed.
     pub(crate) fn query_membership(&self, ctx: &mut PollContext<E>, to: PeerMeta) {
-        let query = Payload::Fate(Box::new(Fate::AmIAMember));
+        let query = Payload::StalePeer(Box::new(StalePeerMessage::AmIAMember));
         let query = self.extra_message(ctx, to, query);
         ctx.effects.messages.push(query);
     }

@@ -1,4 +1,4 @@
-//! Detection of stale peers: [`Fate`] messages report merges and removals between stores, so that
+//! Detection of stale peers: [`StalePeerMessage`] messages report merges and removals between stores, so that
 //! no peer waits for a group that no longer exists.
 //!
 //! ```text
@@ -33,7 +33,7 @@ use crate::peer_storage::{
 };
 use crate::region::{PeerMeta, Region};
 use crate::request::LogCommand;
-use crate::router::message::{Fate, Payload, RaftMessage};
+use crate::router::message::{Payload, RaftMessage, StalePeerMessage};
 use crate::rules::fail_point;
 
 /// Election timeouts without a message after which a peer checks its membership.
@@ -53,7 +53,7 @@ impl Merging {
 }
 
 /// Sends a message to a peer of a region that the sending store need not host.
-fn send_fate<E: Engine>(
+fn send_stale_peer_message<E: Engine>(
     ctx: &mut PollContext<E>,
     region_id: RegionId,
     to: PeerMeta,
@@ -76,9 +76,14 @@ fn send_fate<E: Engine>(
     });
 }
 
-/// Handling of [`Fate`] messages.
+/// Handling of [`StalePeerMessage`] messages.
 impl<E: Engine> Peer<E> {
-    pub(crate) fn on_fate(&mut self, ctx: &mut PollContext<E>, message: &RaftMessage, fate: &Fate) {
+    pub(crate) fn on_stale_peer_message(
+        &mut self,
+        ctx: &mut PollContext<E>,
+        message: &RaftMessage,
+        report: &StalePeerMessage,
+    ) {
         if let Some(theirs) = &message.region
             && theirs.id == self.region().id
             && theirs.epoch.conf_ver > self.region().epoch.conf_ver
@@ -86,18 +91,18 @@ impl<E: Engine> Peer<E> {
             // Learn of newer members, since all known ones may have been removed.
             self.senders.extend(theirs.peers.iter().map(|peer| (peer.id, *peer)));
         }
-        match fate {
-            Fate::AmIAMember => self.respond_to_stale_peer(ctx, message),
-            Fate::Removed { index, term } if message.to.id == self.meta.id => {
+        match report {
+            StalePeerMessage::AmIAMember => self.respond_to_stale_peer(ctx, message),
+            StalePeerMessage::Removed { index, term } if message.to.id == self.meta.id => {
                 let committed = ApplyState { applied_index: *index, applied_term: *term };
                 self.on_removed(ctx, message.epoch, committed);
             }
-            Fate::Removed { .. } => {}
-            Fate::Taken { .. } if message.to.id == self.meta.id => {
-                self.on_merged_elsewhere(ctx, message, fate);
+            StalePeerMessage::Removed { .. } => {}
+            StalePeerMessage::Taken { .. } if message.to.id == self.meta.id => {
+                self.on_merged_elsewhere(ctx, message, report);
             }
-            Fate::Taken { .. } => {}
-            Fate::IsBehind { source } => {
+            StalePeerMessage::Taken { .. } => {}
+            StalePeerMessage::IsBehind { source } => {
                 let taken = self.merging.taken.clone();
                 if let Some(merged) =
                     taken.iter().find(|merged| merged.source.region_id() == *source)
@@ -111,15 +116,15 @@ impl<E: Engine> Peer<E> {
                     );
                 }
             }
-            Fate::Gone { source } => {
+            StalePeerMessage::Gone { source } => {
                 self.merging.gone.insert((*source, message.from.store()));
             }
-            Fate::WillYouTake { .. } => {
+            StalePeerMessage::WillYouTake { .. } => {
                 if let Ok(Some(state)) = load_region_state(&ctx.engine, self.region_id()) {
-                    respond_to_merge_query(ctx, message, fate, &state);
+                    respond_to_merge_query(ctx, message, report, &state);
                 }
             }
-            Fate::Never { commit } => {
+            StalePeerMessage::Never { commit } => {
                 let matches_commit =
                     |prepared: &crate::peer_storage::MergeState| prepared.commit == *commit;
                 if self.merging.prepared.as_ref().is_some_and(matches_commit) {
@@ -127,13 +132,13 @@ impl<E: Engine> Peer<E> {
                     self.propose_rollback(ctx, *commit);
                 }
             }
-            Fate::Inherited => self.on_inherited(ctx, message.from.store()),
-            Fate::Committed { index: 0, .. } => {
+            StalePeerMessage::Inherited => self.on_inherited(ctx, message.from.store()),
+            StalePeerMessage::Committed { index: 0, .. } => {
                 if let Some(theirs) = &message.region {
                     self.commit_change_that_led_to(ctx, theirs);
                 }
             }
-            Fate::Committed { index, term } => {
+            StalePeerMessage::Committed { index, term } => {
                 let log = &mut self.raft_group.raft.raft_log;
                 // One leader wrote all entries of a term, so this peer's entries of that term up to
                 // `index` are committed too.
@@ -154,9 +159,10 @@ impl<E: Engine> Peer<E> {
         &mut self,
         ctx: &mut PollContext<E>,
         message: &RaftMessage,
-        fate: &Fate,
+        report: &StalePeerMessage,
     ) {
-        let (Fate::Taken { into, commit, entries }, Some(sender_region)) = (fate, &message.region)
+        let (StalePeerMessage::Taken { into, commit, entries }, Some(sender_region)) =
+            (report, &message.region)
         else {
             return;
         };
@@ -164,9 +170,16 @@ impl<E: Engine> Peer<E> {
             let has_committed_all = self.raft_group.raft.raft_log.committed >= *commit;
             if entries.is_empty() && !has_committed_all {
                 let source = self.region_id();
-                let payload = Payload::Fate(Box::new(Fate::IsBehind { source }));
+                let payload = Payload::StalePeer(Box::new(StalePeerMessage::IsBehind { source }));
                 let (sender_id, to) = (sender_region.region_id(), message.from);
-                return send_fate(ctx, sender_id, to, self.meta, self.region(), payload);
+                return send_stale_peer_message(
+                    ctx,
+                    sender_id,
+                    to,
+                    self.meta,
+                    self.region(),
+                    payload,
+                );
             }
             ctx.effects.decide(self.region_id(), "source that was left behind");
             self.wake(ctx, WokenBy::Replica);
@@ -204,8 +217,8 @@ impl<E: Engine> Peer<E> {
         let known = self.region().peers.iter().chain(self.senders.values()).copied();
         let others: Vec<PeerMeta> = known.filter(|peer| peer.id != self.meta.id).collect();
         for to in others {
-            let query = Payload::Fate(Box::new(Fate::AmIAMember));
-            send_fate(ctx, self.region_id(), to, self.meta, self.region(), query);
+            let query = Payload::StalePeer(Box::new(StalePeerMessage::AmIAMember));
+            send_stale_peer_message(ctx, self.region_id(), to, self.meta, self.region(), query);
         }
         self.check_merged_with_pd(ctx);
     }
@@ -225,11 +238,18 @@ impl<E: Engine> Peer<E> {
             return;
         }
         let (target, commit) = (&prepared.target, prepared.commit);
-        let query = Fate::WillYouTake { expected: target.epoch, commit };
+        let query = StalePeerMessage::WillYouTake { expected: target.epoch, commit };
         let own = ctx.store_id;
         for to in target.peers.iter().filter(|peer| peer.store() != own) {
-            let payload = Payload::Fate(Box::new(query.clone()));
-            send_fate(ctx, target.region_id(), *to, self.meta, self.region(), payload);
+            let payload = Payload::StalePeer(Box::new(query.clone()));
+            send_stale_peer_message(
+                ctx,
+                target.region_id(),
+                *to,
+                self.meta,
+                self.region(),
+                payload,
+            );
         }
     }
 }
@@ -280,8 +300,19 @@ impl<E: Engine> Peer<E> {
             false => taken.iter().map(|other| &other.source).find(|other| other.id == merged.into),
         };
         let Some(into) = into else { return };
-        let fate = Fate::Taken { into: Arc::new(into.clone()), commit: merged.commit, entries };
-        send_fate(ctx, source, to, self.meta, self.region(), Payload::Fate(Box::new(fate)));
+        let report = StalePeerMessage::Taken {
+            into: Arc::new(into.clone()),
+            commit: merged.commit,
+            entries,
+        };
+        send_stale_peer_message(
+            ctx,
+            source,
+            to,
+            self.meta,
+            self.region(),
+            Payload::StalePeer(Box::new(report)),
+        );
     }
 
     fn propose_forget_merged(&mut self, ctx: &mut PollContext<E>) {
@@ -323,22 +354,33 @@ pub(crate) fn respond_from_tombstone<E: Engine>(
 ) {
     let Some(theirs) = &message.region else { return };
     match &message.payload {
-        Payload::Fate(fate) => match fate.as_ref() {
-            Fate::Taken { .. } => {
+        Payload::StalePeer(report) => match report.as_ref() {
+            StalePeerMessage::Taken { .. } => {
                 if is_durably_destroyed(ctx, message.region_id) {
-                    let payload = Payload::Fate(Box::new(Fate::Gone { source: message.region_id }));
+                    let payload = Payload::StalePeer(Box::new(StalePeerMessage::Gone {
+                        source: message.region_id,
+                    }));
                     let ours = Arc::new(state.region.clone());
-                    send_fate(ctx, theirs.region_id(), message.from, message.to, &ours, payload);
+                    send_stale_peer_message(
+                        ctx,
+                        theirs.region_id(),
+                        message.from,
+                        message.to,
+                        &ours,
+                        payload,
+                    );
                 }
             }
-            fate @ Fate::WillYouTake { .. } => respond_to_merge_query(ctx, message, fate, state),
-            Fate::AmIAMember => respond_to_stale_peer(ctx, message, state),
-            Fate::Gone { .. }
-            | Fate::IsBehind { .. }
-            | Fate::Never { .. }
-            | Fate::Inherited
-            | Fate::Removed { .. }
-            | Fate::Committed { .. } => {}
+            report @ StalePeerMessage::WillYouTake { .. } => {
+                respond_to_merge_query(ctx, message, report, state)
+            }
+            StalePeerMessage::AmIAMember => respond_to_stale_peer(ctx, message, state),
+            StalePeerMessage::Gone { .. }
+            | StalePeerMessage::IsBehind { .. }
+            | StalePeerMessage::Never { .. }
+            | StalePeerMessage::Inherited
+            | StalePeerMessage::Removed { .. }
+            | StalePeerMessage::Committed { .. } => {}
         },
         Payload::Raft(_) => respond_to_stale_peer(ctx, message, state),
         _ => {}
@@ -358,26 +400,26 @@ fn respond_to_stale_peer<E: Engine>(
     let payload = match &state.committed {
         last if !is_member && message.epoch.conf_ver < region.epoch.conf_ver => {
             let ApplyState { applied_index: index, applied_term: term } = last.unwrap_or_default();
-            Payload::Fate(Box::new(Fate::Removed { index, term }))
+            Payload::StalePeer(Box::new(StalePeerMessage::Removed { index, term }))
         }
         Some(_) if !reports_commit_index(ctx) => return,
         Some(last) => {
             let (index, term) = (last.applied_index, last.applied_term);
-            Payload::Fate(Box::new(Fate::Committed { index, term }))
+            Payload::StalePeer(Box::new(StalePeerMessage::Committed { index, term }))
         }
         None if state.end() == TombstoneReason::Unspecified
             && message.epoch.conf_ver < region.epoch.conf_ver =>
         {
             // The tombstone has no index, so the receiver infers it from the attached region.
-            Payload::Fate(Box::new(Fate::Committed { index: 0, term: 0 }))
+            Payload::StalePeer(Box::new(StalePeerMessage::Committed { index: 0, term: 0 }))
         }
         None if is_superseded_tombstone(&ctx.meta, state, message.epoch) => {
-            Payload::Fate(Box::new(Fate::Inherited))
+            Payload::StalePeer(Box::new(StalePeerMessage::Inherited))
         }
         None => return,
     };
     let ours = Arc::new(region.clone());
-    send_fate(ctx, message.region_id, message.from, message.to, &ours, payload);
+    send_stale_peer_message(ctx, message.region_id, message.from, message.to, &ours, payload);
 }
 
 /// Whether a stale member is told what is committed. It may not know that a membership change is, and then
@@ -400,17 +442,19 @@ fn is_durably_destroyed<E: Engine>(ctx: &PollContext<E>, region: RegionId) -> bo
 fn respond_to_merge_query<E: Engine>(
     ctx: &mut PollContext<E>,
     message: &RaftMessage,
-    query: &Fate,
+    query: &StalePeerMessage,
     state: &RegionState,
 ) {
-    let (Fate::WillYouTake { expected, commit }, Some(source)) = (query, &message.region) else {
+    let (StalePeerMessage::WillYouTake { expected, commit }, Some(source)) =
+        (query, &message.region)
+    else {
         return;
     };
     let source = source.region_id();
     if state.merge_status(source, *commit, *expected) == MergeStatus::Rejected {
-        let payload = Payload::Fate(Box::new(Fate::Never { commit: *commit }));
+        let payload = Payload::StalePeer(Box::new(StalePeerMessage::Never { commit: *commit }));
         let ours = Arc::new(state.region.clone());
-        send_fate(ctx, source, message.from, message.to, &ours, payload);
+        send_stale_peer_message(ctx, source, message.from, message.to, &ours, payload);
     }
 }
 

@@ -65,7 +65,7 @@ fn a_second_read_joins_the_round_of_the_first() {
     let mut group = Group::led();
     group.clock.advance(group.config.max_leader_lease);
     group.hold(MessageType::MsgHeartbeatResponse, 1);
-    let (mut carrier, rounds) = (group.read(1), group.rounds(1));
+    let (mut batch_leader, rounds) = (group.read(1), group.rounds(1));
     group.clock.advance(Duration::from_millis(100));
     let mut joined = group.read(1);
     assert_eq!(group.rounds(1), rounds, "no round of its own");
@@ -75,7 +75,7 @@ fn a_second_read_joins_the_round_of_the_first() {
     let mut late = group.read(1);
     assert_eq!(group.rounds(1), rounds + 1);
     group.release();
-    assert_eq!(mode(&mut carrier), ReadMode::ReadIndex);
+    assert_eq!(mode(&mut batch_leader), ReadMode::ReadIndex);
     assert_eq!(mode(&mut joined), ReadMode::ReadIndexBatched);
     assert_eq!(mode(&mut late), ReadMode::ReadIndex);
 }
@@ -86,7 +86,7 @@ fn batch_renews_lease_from_its_first_read() {
     group.clock.advance(group.config.max_leader_lease);
     group.hold(MessageType::MsgHeartbeatResponse, 1);
     let asked_at = group.now();
-    let _carrier = group.read(1);
+    let _batch_leader = group.read(1);
     group.clock.advance(Duration::from_millis(800));
     let _joined = group.read(1);
     group.release();

@@ -6,7 +6,7 @@ use super::*;
 fn handing_over() -> Group {
     let mut group = Group::led();
     let lost = Rule { kind: Some(MessageType::MsgTimeoutNow), ..Rule::default() };
-    group.rule(lost, Fate::Lost);
+    group.rule(lost, Delivery::Lost);
     group.transfer(1, 2);
     assert_eq!(group.count_sent(MessageType::MsgTimeoutNow), 1);
     group
@@ -64,14 +64,14 @@ fn a_read_does_not_join_a_round_while_the_lease_is_suspect() {
     let mut group = Group::led();
     group.clock.advance(group.config.max_leader_lease);
     group.hold(MessageType::MsgHeartbeatResponse, 1);
-    let (mut carrier, rounds) = (group.read(1), group.rounds(1));
+    let (mut batch_leader, rounds) = (group.read(1), group.rounds(1));
     let lost = Rule { kind: Some(MessageType::MsgTimeoutNow), ..Rule::default() };
-    group.rule(lost, Fate::Lost);
+    group.rule(lost, Delivery::Lost);
     group.transfer(1, 2);
     let mut second = group.read(1);
     assert_eq!(group.rounds(1), rounds + 1, "rule B2");
     group.release();
-    assert_eq!(mode(&mut carrier), ReadMode::ReadIndex);
+    assert_eq!(mode(&mut batch_leader), ReadMode::ReadIndex);
     assert_eq!(mode(&mut second), ReadMode::ReadIndex);
 }
 
@@ -83,7 +83,7 @@ fn earlier_write_does_not_renew_suspect_lease() {
     drop(group.write(1, "v1"));
     group.clock.advance(Duration::from_millis(10));
     group.transfer(1, 2);
-    group.rule(Rule { kind: Some(MessageType::MsgTimeoutNow), ..Rule::default() }, Fate::Lost);
+    group.rule(Rule { kind: Some(MessageType::MsgTimeoutNow), ..Rule::default() }, Delivery::Lost);
     group.rules.rotate_right(1);
     group.rules.truncate(1);
     let held = std::mem::take(&mut group.held);

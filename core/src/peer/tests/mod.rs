@@ -53,7 +53,7 @@ struct Node {
 
 /// The action for messages that match a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fate {
+enum Delivery {
     Lost,
     Held,
 }
@@ -71,7 +71,7 @@ struct Group {
     nodes: Vec<Node>,
     clock: ManualClock,
     network: VecDeque<RaftMessage>,
-    rules: Vec<(Rule, Fate)>,
+    rules: Vec<(Rule, Delivery)>,
     held: Vec<RaftMessage>,
     /// Every message sent, whether or not it was delivered.
     sent: Vec<RaftMessage>,
@@ -254,10 +254,10 @@ impl Group {
         for message in effects.messages {
             self.check_leaving(&message);
             self.sent.push(message.clone());
-            let fate = self.rules.iter().find(|(rule, _)| rule.matches(&message));
-            match fate.map(|(_, fate)| fate) {
-                Some(Fate::Lost) => {}
-                Some(Fate::Held) => self.held.push(message),
+            let delivery = self.rules.iter().find(|(rule, _)| rule.matches(&message));
+            match delivery.map(|(_, delivery)| delivery) {
+                Some(Delivery::Lost) => {}
+                Some(Delivery::Held) => self.held.push(message),
                 None => self.network.push_back(message),
             }
         }
@@ -274,24 +274,24 @@ impl Group {
         assert!(sender.storage().commit_index() >= raft.commit.min(sender.storage().last_index()));
     }
 
-    fn rule(&mut self, rule: Rule, fate: Fate) {
-        self.rules.push((rule, fate));
+    fn rule(&mut self, rule: Rule, delivery: Delivery) {
+        self.rules.push((rule, delivery));
     }
 
     /// Holds messages of this type to this node from now on.
     fn hold(&mut self, kind: MessageType, to: u64) {
-        self.rule(Rule { to: Some(to), kind: Some(kind), ..Rule::default() }, Fate::Held);
+        self.rule(Rule { to: Some(to), kind: Some(kind), ..Rule::default() }, Delivery::Held);
     }
 
     /// Partitions a node.
     fn cut(&mut self, id: u64) {
-        self.rule(Rule { from: Some(id), ..Rule::default() }, Fate::Lost);
-        self.rule(Rule { to: Some(id), ..Rule::default() }, Fate::Lost);
+        self.rule(Rule { from: Some(id), ..Rule::default() }, Delivery::Lost);
+        self.rule(Rule { to: Some(id), ..Rule::default() }, Delivery::Lost);
     }
 
     fn cut_between(&mut self, one: u64, other: u64) {
         for (from, to) in [(one, other), (other, one)] {
-            self.rule(Rule { from: Some(from), to: Some(to), kind: None }, Fate::Lost);
+            self.rule(Rule { from: Some(from), to: Some(to), kind: None }, Delivery::Lost);
         }
     }
 

@@ -29,7 +29,7 @@ fn without_a_lease_the_leader_asks_its_quorum_for_a_replica() {
 #[test]
 fn a_suspect_leader_asks_its_quorum_for_a_replica() {
     let mut group = Group::led();
-    group.rule(Rule { kind: Some(MessageType::MsgTimeoutNow), ..Rule::default() }, Fate::Lost);
+    group.rule(Rule { kind: Some(MessageType::MsgTimeoutNow), ..Rule::default() }, Delivery::Lost);
     group.transfer(1, 3);
     assert_eq!(mode(&mut group.replica_read(2)), ReadMode::ReplicaQuorum);
 }
@@ -42,7 +42,7 @@ fn a_new_leader_answers_no_replica_before_its_first_entry_is_committed() {
     assert!(write.try_recv().unwrap().result.is_ok());
     group.rule(
         Rule { to: Some(2), kind: Some(MessageType::MsgAppendResponse), ..Rule::default() },
-        Fate::Held,
+        Delivery::Held,
     );
     group.transfer(1, 2);
     assert!(group.peer(2).is_leader());
@@ -60,7 +60,7 @@ fn deposed_leader_reports_dropped_read_index() {
     // leader.
     group.rule(
         Rule { to: Some(1), kind: Some(MessageType::MsgHeartbeatResponse), ..Rule::default() },
-        Fate::Lost,
+        Delivery::Lost,
     );
     let mut read = group.replica_read(3);
     assert!(waits(&mut read));
@@ -80,7 +80,7 @@ fn deposed_leader_reports_dropped_read_index() {
 #[test]
 fn leaderless_peer_reports_dropped_read_index() {
     let mut group = Group::led();
-    group.rule(Rule { kind: Some(MessageType::MsgReadIndex), ..Rule::default() }, Fate::Held);
+    group.rule(Rule { kind: Some(MessageType::MsgReadIndex), ..Rule::default() }, Delivery::Held);
     let mut read = group.replica_read(3);
     // 1 has restarted as a follower when it receives 3's request.
     group.restart(1);
@@ -139,7 +139,7 @@ fn index_only_read_does_not_wait_for_apply() {
 fn lost_read_index_is_retried() {
     for kind in [MessageType::MsgReadIndex, MessageType::MsgReadIndexResp] {
         let mut group = Group::led();
-        group.rule(Rule { kind: Some(kind), ..Rule::default() }, Fate::Lost);
+        group.rule(Rule { kind: Some(kind), ..Rule::default() }, Delivery::Lost);
         let mut read = group.replica_read(2);
         group.rules.clear();
         group.pass_ticks(group.config.read_index_retry_ticks - 1);
@@ -153,7 +153,10 @@ fn lost_read_index_is_retried() {
 #[test]
 fn read_with_lost_response_inherits_later_index() {
     let mut group = Group::led();
-    group.rule(Rule { kind: Some(MessageType::MsgReadIndexResp), ..Rule::default() }, Fate::Lost);
+    group.rule(
+        Rule { kind: Some(MessageType::MsgReadIndexResp), ..Rule::default() },
+        Delivery::Lost,
+    );
     let mut first = group.replica_read(2);
     group.rules.clear();
     drop(group.write(1, "v1"));

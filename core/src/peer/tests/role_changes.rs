@@ -18,7 +18,7 @@ fn a_deposed_leader_answers_its_reads_as_stale() {
     let mut group = Group::led();
     group.config.deadline = Duration::from_secs(60);
     group.clock.advance(group.config.max_leader_lease);
-    group.rule(Rule { from: Some(1), ..Rule::default() }, Fate::Lost);
+    group.rule(Rule { from: Some(1), ..Rule::default() }, Delivery::Lost);
     let mut read = group.read(1);
     assert!(waits(&mut read));
     let context = TraceContext { trace_id: 1, span_id: 1, flags: 1 };
@@ -34,7 +34,7 @@ fn a_deposed_leader_answers_its_reads_as_stale() {
 fn a_deposed_leader_answers_its_writes() {
     let mut group = Group::led();
     group.config.deadline = Duration::from_secs(60);
-    group.rule(Rule { from: Some(1), ..Rule::default() }, Fate::Lost);
+    group.rule(Rule { from: Some(1), ..Rule::default() }, Delivery::Lost);
     let mut write = group.write(1, "lost");
     assert!(write.try_recv().is_err());
     let leader = depose(&mut group);
@@ -52,7 +52,7 @@ fn acknowledgements_of_a_deposed_leaders_round_confirm_nothing_new() {
     group.config.deadline = Duration::from_secs(60);
     group.clock.advance(group.config.max_leader_lease);
     group.hold(MessageType::MsgHeartbeatResponse, 1);
-    let mut carrier = group.read(1);
+    let mut batch_leader = group.read(1);
     // It is partitioned, and its successor writes.
     group.cut_between(1, 2);
     group.cut_between(1, 3);
@@ -71,7 +71,7 @@ fn acknowledgements_of_a_deposed_leaders_round_confirm_nothing_new() {
     let held = std::mem::take(&mut group.held);
     group.network.extend(held);
     group.carry();
-    assert_eq!(answer(&mut carrier), (ReadMode::ReadIndex, None));
+    assert_eq!(answer(&mut batch_leader), (ReadMode::ReadIndex, None));
     assert!(waits(&mut late));
 }
 
@@ -81,7 +81,7 @@ fn a_replicas_reads_are_cleared_when_the_leader_changes() {
     group.config.deadline = Duration::from_secs(60);
     group.rule(
         Rule { from: Some(3), kind: Some(MessageType::MsgReadIndex), ..Rule::default() },
-        Fate::Lost,
+        Delivery::Lost,
     );
     let mut read = group.replica_read(3);
     group.transfer(1, 2);

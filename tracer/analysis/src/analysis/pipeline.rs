@@ -29,7 +29,7 @@
 //!
 //! If the spans of a trace, or a read and its batch leader, are more than an eighth of the window
 //! apart, the analysis may have to use only the spans at hand. Such cases are counted in
-//! [`Totals::unfit`] and [`Totals::missing_carriers`].
+//! [`Totals::unfit`] and [`Totals::missing_batch_leaders`].
 
 use std::mem;
 use std::ops::Range;
@@ -233,7 +233,7 @@ impl Pipeline {
             paths,
             clocks: found.clocks,
             unfit: intake.open.unfit,
-            missing_carriers: found.missing_carriers,
+            missing_batch_leaders: found.missing_batch_leaders,
             whole: round.whole,
         };
         (totals, found.index)

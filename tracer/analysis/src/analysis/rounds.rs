@@ -97,7 +97,7 @@ pub struct Rounds {
     pub(crate) paths: PathTotals,
     pub(super) attributes: AttributeIds,
     pub(super) sent_again: u64,
-    pub(super) missing_carriers: u64,
+    pub(super) missing_batch_leaders: u64,
     /// Whether the input has a Raft read or write, even one outside the period.
     has_store_requests: bool,
     /// Verdicts stored with reads, held until those reads are analyzed.
@@ -138,7 +138,7 @@ impl Rounds {
             paths,
             attributes: AttributeIds::default(),
             sent_again: 0,
-            missing_carriers: 0,
+            missing_batch_leaders: 0,
             stored_verdicts: Verdicts::default(),
             has_store_requests: false,
             is_done: Vec::new(),
@@ -402,7 +402,7 @@ impl Rounds {
                 self.add_read(assembly, root, read);
             }
         }
-        self.missing_carriers += missing_carriers(assembly, due);
+        self.missing_batch_leaders += missing_batch_leaders(assembly, due);
     }
 
     /// Adds the other requests of one part. `stores` is set if the input has Raft requests.
@@ -528,11 +528,11 @@ pub fn is_selected(
 }
 
 /// Counts the spans that are due and link to a missing batch leader.
-fn missing_carriers(assembly: &Assembly<'_, LinkedTracePart<'_>>, due: &[bool]) -> u64 {
+fn missing_batch_leaders(assembly: &Assembly<'_, LinkedTracePart<'_>>, due: &[bool]) -> u64 {
     let set = assembly.traces();
     let is_missing = |at: &usize| {
-        let mut carriers = set.carriers(*at);
-        carriers.any(|link| assembly.find(link.trace_id, link.span_id).is_none())
+        let mut batch_leaders = set.batch_leaders(*at);
+        batch_leaders.any(|link| assembly.find(link.trace_id, link.span_id).is_none())
     };
     let spans = (0..set.count()).filter(|at| set.is_among(due, *at));
     spans.filter(is_missing).count() as u64

@@ -20,7 +20,7 @@ pub(super) fn summarize(totals: &mut Totals, is_baseline: bool) -> Breakdown {
         spans: totals.spans,
         duplicate_spans: totals.sent_again,
         overflow: totals.unfit,
-        missing_batch_leaders: totals.missing_carriers,
+        missing_batch_leaders: totals.missing_batch_leaders,
         clocks: std::mem::take(&mut totals.clocks),
     };
 

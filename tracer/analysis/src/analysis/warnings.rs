@@ -137,7 +137,7 @@ fn data_quality(totals: &Totals) -> Vec<String> {
     };
     let place = if totals.whole.is_some() { "input" } else { "buffer; raise --window" };
     let rest = format!(" batched with a ReadIndex whose trace is not in the {place}");
-    add(totals.missing_carriers, "read", &rest);
+    add(totals.missing_batch_leaders, "read", &rest);
     add(unfit.late_spans, "span", " arrived after the rest of the trace; raise --window");
     add(unfit.cut_traces, "trace", " larger than the buffer, analyzed in part; raise --window");
     add(unfit.left_out_spans, "span", " of such traces skipped");

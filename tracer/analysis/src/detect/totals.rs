@@ -29,7 +29,7 @@ pub struct Totals {
     /// The counts of late spans, truncated traces and dropped spans.
     pub unfit: Overflow,
     /// The number of reads whose batch leader was missing or too far away in the stream.
-    pub missing_carriers: u64,
+    pub missing_batch_leaders: u64,
     /// The entire input, if it fit in the window.
     pub whole: Option<TraceSet>,
 }

@@ -129,8 +129,10 @@ impl Request {
 
     /// Returns the traces of the read whose quorum round it shared, and of the one queued ahead of it.
     pub(crate) fn waited_with(&self) -> impl Iterator<Item = TraceId> {
-        let others =
-            self.waits().into_iter().flat_map(|waits| [waits.facts.carrier, waits.facts.in_front]);
+        let others = self
+            .waits()
+            .into_iter()
+            .flat_map(|waits| [waits.facts.batch_leader, waits.facts.in_front]);
         others.flatten().map(|(trace, _)| trace)
     }
 

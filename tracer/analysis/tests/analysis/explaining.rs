@@ -199,7 +199,7 @@ fn a_batched_read_has_the_acks_of_its_batch_leader() {
     own[3] = batch;
     spans.extend(own);
     let read = attributed(spans);
-    assert_eq!(read.facts.carrier, Some((TraceId(2), SpanId(3))));
+    assert_eq!(read.facts.batch_leader, Some((TraceId(2), SpanId(3))));
     assert_eq!(read.facts.acks.iter().map(|ack| ack.store).collect::<Vec<_>>(), [3]);
     assert!(verdict(&read).evidence.iter().any(|line| line.contains("batch leader")));
 }

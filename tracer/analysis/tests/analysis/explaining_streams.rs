@@ -58,7 +58,7 @@ fn findings_do_not_depend_on_the_window_size_long_test() {
         let narrow = explained(with_window(2 * MIB), batches(size));
         assert!(narrow.whole.is_none());
         assert_eq!(summary(&narrow), summary(&whole));
-        assert_eq!((narrow.unfit, narrow.missing_carriers), (whole.unfit, 0));
+        assert_eq!((narrow.unfit, narrow.missing_batch_leaders), (whole.unfit, 0));
         assert_eq!(narrow.spans, whole.spans);
     }
 }
@@ -92,7 +92,7 @@ fn a_split_window_gives_the_same_verdicts_long_test() {
     let mut joined = 0;
     for root in reads(&assembly) {
         let read = attribute(&assembly, root).unwrap();
-        joined += usize::from(read.facts.carrier.is_some());
+        joined += usize::from(read.facts.batch_leader.is_some());
         for share in &read.shares {
             *expected.entry(share.state).or_default() += u128::from(share.to_ns - share.from_ns);
         }
@@ -102,7 +102,7 @@ fn a_split_window_gives_the_same_verdicts_long_test() {
     let found =
         explained.reads.states().into_iter().map(|total| (total.state, total.times.sum_ns()));
     assert_eq!(found.collect::<BTreeMap<_, _>>(), expected);
-    assert_eq!(explained.missing_carriers, 0);
+    assert_eq!(explained.missing_batch_leaders, 0);
 }
 
 #[test]
@@ -112,12 +112,12 @@ fn a_batch_leader_outside_the_window_is_counted() {
     let fill = Reads::new(2).batch(5_000);
     let second = reads.batch(1);
     let found = explained(with_window(MIB), [first, fill, second]);
-    assert_eq!((found.missing_carriers, found.reads.count()), (1, 5_002));
+    assert_eq!((found.missing_batch_leaders, found.reads.count()), (1, 5_002));
     // One batch leader is missing from the input.
     let mut reads = Reads::new(1);
     reads.batch(1);
     let found = explained(Options::embedded(), [reads.batch(1)]);
-    assert_eq!((found.missing_carriers, found.reads.count()), (1, 1));
+    assert_eq!((found.missing_batch_leaders, found.reads.count()), (1, 1));
 }
 
 #[test]

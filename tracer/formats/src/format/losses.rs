@@ -32,7 +32,7 @@ pub enum Detail {
 
 /// The way a format stores a [`Detail`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum Preservation {
     /// Stored in a standard field that all tools understand.
     Kept,
     /// Stored in raftlens-specific tags or arguments, which other tools do not interpret.
@@ -66,10 +66,10 @@ pub struct Losses {
 pub fn losses(traces: &TraceSet, format: Format) -> Losses {
     let mut losses = Losses::default();
     for detail in Detail::ALL {
-        let list = match detail.fate(format) {
-            Fate::Kept => continue,
-            Fate::OwnTags => &mut losses.own_tags,
-            Fate::Lost => &mut losses.lost,
+        let list = match detail.preservation(format) {
+            Preservation::Kept => continue,
+            Preservation::OwnTags => &mut losses.own_tags,
+            Preservation::Lost => &mut losses.lost,
         };
         let count = detail.count(traces);
         if count > 0 {
@@ -94,25 +94,25 @@ impl Detail {
     ];
 
     /// Returns how `format` stores this detail. A read-only format is treated like OTLP.
-    pub fn fate(self, format: Format) -> Fate {
+    pub fn preservation(self, format: Format) -> Preservation {
         let is_jaeger = format == Format::JaegerJson;
         let is_chrome = format == Format::ChromeJson;
         match self {
-            Detail::UnusedResources | Detail::SpansWithoutId => Fate::Lost,
-            Detail::EmptyServices if is_jaeger => Fate::Lost,
+            Detail::UnusedResources | Detail::SpansWithoutId => Preservation::Lost,
+            Detail::EmptyServices if is_jaeger => Preservation::Lost,
             Detail::LinksWithoutId
             | Detail::Nanoseconds
             | Detail::LinkDetails
             | Detail::NestedValues
                 if is_jaeger =>
             {
-                Fate::OwnTags
+                Preservation::OwnTags
             }
-            Detail::BackwardSpans if is_jaeger || is_chrome => Fate::OwnTags,
+            Detail::BackwardSpans if is_jaeger || is_chrome => Preservation::OwnTags,
             Detail::LinkDetails | Detail::LinksElsewhere | Detail::LinksWithoutId if is_chrome => {
-                Fate::OwnTags
+                Preservation::OwnTags
             }
-            _ => Fate::Kept,
+            _ => Preservation::Kept,
         }
     }
 
@@ -208,12 +208,12 @@ fn is_nested(attribute: &Attribute) -> bool {
     matches!(attribute.value, Value::Array(_) | Value::Map(_))
 }
 
-impl fmt::Display for Fate {
+impl fmt::Display for Preservation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Fate::Kept => "kept",
-            Fate::OwnTags => "own tags",
-            Fate::Lost => "lost",
+            Preservation::Kept => "kept",
+            Preservation::OwnTags => "own tags",
+            Preservation::Lost => "lost",
         })
     }
 }

@@ -104,7 +104,7 @@ pub use error::FormatError;
 pub use file_format::{Format, UnknownFormat};
 pub use input::decompress::Compression;
 pub use input::window::Position;
-pub use losses::{Detail, Fate, Loss, Losses, losses};
+pub use losses::{Detail, Loss, Losses, Preservation, losses};
 pub use notice::Notice;
 pub use parse::ids::foreign_trace_id;
 pub use stream::{ReadOptions, SpanStream, enclosed, stream, stream_as, stream_with};

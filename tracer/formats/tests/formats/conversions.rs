@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use expect_test::expect;
-use raftlens_formats::internal::format::{Detail, Fate, losses};
+use raftlens_formats::internal::format::{Detail, Preservation, losses};
 use raftlens_formats::internal::parents::Parents;
 use raftlens_formats::{Format, read};
 use raftlens_model::{Attribute, Link, Resource, Span, SpanId, TraceId, TraceSet, Value};
@@ -129,7 +129,7 @@ fn example(detail: Detail) -> TraceSet {
     set
 }
 
-/// The rows of the table in the documentation: a detail with its fate in each format.
+/// The rows of the table in the documentation: a detail with its preservation in each format.
 fn table() -> Vec<(&'static str, Vec<&'static str>)> {
     let source = include_str!("../../src/format/mod.rs");
     let cells = |line: &'static str| -> Option<Vec<&'static str>> {
@@ -146,38 +146,42 @@ fn the_documented_loss_table_matches_the_code() {
     let table = table();
     let (_, formats) = &table[0];
     assert_eq!(table.len(), 1 + Detail::ALL.len());
-    for (detail, (name, fates)) in Detail::ALL.into_iter().zip(&table[1..]) {
+    for (detail, (name, cells)) in Detail::ALL.into_iter().zip(&table[1..]) {
         assert_eq!(detail.name(), *name);
         let set = example(detail);
         assert_eq!(detail.count(&set), 1, "{detail:?}");
-        for (format, fate) in formats.iter().zip(fates) {
+        for (format, preservation) in formats.iter().zip(cells) {
             let format: Format = format.parse().unwrap();
-            assert_eq!(detail.fate(format).to_string(), *fate, "{name} in {format}");
+            assert_eq!(
+                detail.preservation(format).to_string(),
+                *preservation,
+                "{name} in {format}"
+            );
             if WRITTEN.contains(&format) {
-                assert_fate(detail, &set, format);
+                assert_preservation(detail, &set, format);
             }
         }
     }
 }
 
-fn assert_fate(detail: Detail, set: &TraceSet, format: Format) {
+fn assert_preservation(detail: Detail, set: &TraceSet, format: Format) {
     let same =
         |bytes: &[u8]| read(bytes).is_ok_and(|report| content(&report.traces) == content(set));
     let bytes = written(set, format);
     let reported = losses(set, format);
     let what = format!("{detail:?} in {format}: {reported}");
-    assert_eq!(same(&bytes), detail.fate(format) != Fate::Lost, "{what}");
+    assert_eq!(same(&bytes), detail.preservation(format) != Preservation::Lost, "{what}");
     let names = |list: &[raftlens_formats::internal::format::Loss]| -> Vec<_> {
         list.iter().map(|loss| loss.detail).collect()
     };
     assert_eq!(
         names(&reported.lost).contains(&detail),
-        detail.fate(format) == Fate::Lost,
+        detail.preservation(format) == Preservation::Lost,
         "{what}"
     );
-    let is_own = detail.fate(format) == Fate::OwnTags;
+    let is_own = detail.preservation(format) == Preservation::OwnTags;
     assert_eq!(names(&reported.own_tags).contains(&detail), is_own, "{what}");
-    if format == Format::JaegerJson && detail.fate(format) != Fate::Lost {
+    if format == Format::JaegerJson && detail.preservation(format) != Preservation::Lost {
         // Without the `raftlens.*` tags, exactly their content is lost.
         let text = String::from_utf8(bytes).unwrap().replace("\"raftlens.", "\"other.");
         let mut report = read(text.as_bytes()).unwrap();

@@ -37,18 +37,18 @@ pub fn fix(text: &str, chart: &Chart, mismatches: &[Mismatch]) -> Fixed {
     for mismatch in mismatches {
         let edit = match mismatch {
             Mismatch::NoCode { of: index, now: Some((new_name, file)), .. } => {
-                rename_node(text, &statements, &chart.boxes[*index], new_name, file)
+                rename_node(text, &statements, &chart.nodes[*index], new_name, file)
             }
             Mismatch::NoCode { now: None, .. } => None,
             Mismatch::Moved { of: index, from, to, .. } => {
-                let index = node_statement(&statements, &chart.boxes[*index].name);
+                let index = node_statement(&statements, &chart.nodes[*index].name);
                 index
                     .and_then(|range| replace_value(text, range, from, &rebase_path(from, to)))
                     .map(|edit| vec![edit])
             }
             Mismatch::NoCall { of: index, .. } => {
-                let edge = &chart.arrows[*index];
-                let ends = [&chart.boxes[edge.from].name, &chart.boxes[edge.to].name];
+                let edge = &chart.edges[*index];
+                let ends = [&chart.nodes[edge.from].name, &chart.nodes[edge.to].name];
                 remove_edge(text, &statements, ends).map(|edit| vec![edit])
             }
             Mismatch::NotDrawn { of: index, .. } | Mismatch::Taken { of: index, .. } => {
@@ -213,7 +213,7 @@ fn insert_edge(
     chart: &Chart,
     (from, to): (usize, usize),
 ) -> Option<Vec<(Range<usize>, String)>> {
-    let (from, to) = (&chart.boxes[from].name, &chart.boxes[to].name);
+    let (from, to) = (&chart.nodes[from].name, &chart.nodes[to].name);
     let edges = || statements.iter().filter(|statement| statement.ends.len() > 1);
     let anchor =
         edges().rfind(|statement| statement.ends[0] == *from).or_else(|| edges().next_back());

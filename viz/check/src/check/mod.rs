@@ -128,9 +128,9 @@ pub struct CheckReport {
     /// Mismatches: nodes, then edges, in chart order.
     pub faults: Vec<Mismatch>,
     /// Number of nodes found.
-    pub boxes: usize,
+    pub nodes: usize,
     /// Number of edges found.
-    pub arrows: usize,
+    pub edges: usize,
     /// Number of edges that are neither confirmed nor contradicted.
     pub not_checked: usize,
 }

@@ -33,7 +33,7 @@ impl<'a> InCode<'a> {
     fn calls_by_name(&self, tails: &[usize], node: usize) -> bool {
         let Some(claim) = &self.names[node].claim else { return false };
 
-        let is_external = self.chart.chart.boxes[node].is_external();
+        let is_external = self.chart.chart.nodes[node].is_external();
         let hops = if is_external { self.through } else { 0 };
         let name = if is_external { last_segment(&claim.path) } else { &claim.path };
 
@@ -66,7 +66,7 @@ impl<'a> InCode<'a> {
         };
 
         // Only a class says that a node is outside the source, and not just unknown to it.
-        let declared = &self.chart.chart.boxes[edge.to];
+        let declared = &self.chart.chart.nodes[edge.to];
         let is_external = declared.is_external() && declared.kind == NodeKind::Function;
         let is_certain = tail.is_certain() && (head.is_certain() || is_external);
 
@@ -91,7 +91,7 @@ impl<'a> InCode<'a> {
         let callers = before.flat_map(|other| functions(&self.matches[other.from].items));
         let users = Vec::from_iter(tails.iter().copied().chain(callers));
 
-        let port = self.chart.chart.arrows[index].to_port.as_deref();
+        let port = self.chart.chart.edges[index].to_port.as_deref();
         let mut items = self.code.fields(&head.steps[0], port);
         if port.is_none() {
             items.extend(&head.items);
@@ -102,7 +102,7 @@ impl<'a> InCode<'a> {
     /// Says whether an edge of a call tree is a call, and whether it is wrong. It may run through the functions
     /// of a `via` note, or stand for a call in a closure that a function further up has passed down.
     fn call_of_tree(&self, index: usize, tails: &[usize]) -> (bool, bool) {
-        let (edge, nodes) = (self.chart.edges[index], &self.chart.chart.boxes);
+        let (edge, nodes) = (self.chart.edges[index], &self.chart.chart.nodes);
         let (tail, head) = (&nodes[edge.from], &nodes[edge.to]);
 
         // A record may be built by a constructor, or only be passed on.

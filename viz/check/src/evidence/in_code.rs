@@ -73,7 +73,7 @@ impl<'a> InCode<'a> {
             return false;
         }
 
-        let frames = &self.chart.chart.boxes[node].owner;
+        let frames = &self.chart.chart.nodes[node].owner;
         let is_in_frame = |item: &Item| frames.iter().any(|frame| code.is_in_frame(*item, frame));
         let mut edges = self.chart.edges.iter().filter(|edge| edge.from == node || edge.to == node);
         !found.items.iter().any(is_in_frame) && !edges.any(|edge| self.calls(edge.from, edge.to))
@@ -81,7 +81,7 @@ impl<'a> InCode<'a> {
 
     /// Returns the items that one name of a node means.
     fn find(&self, node: usize, name: &Name) -> Match<Item> {
-        let (code, declared) = (self.code, &self.chart.chart.boxes[node]);
+        let (code, declared) = (self.code, &self.chart.chart.nodes[node]);
         let is_declared = self.names[node].is_declared;
 
         // A question may have the words of a variant or a getter. A file is not the function of its name.
@@ -162,7 +162,7 @@ impl<'a> InCode<'a> {
     }
 
     fn has_type_as_frame(&self, node: usize) -> bool {
-        self.chart.chart.boxes[node].owner.last().is_some_and(|frame| self.code.has_type(frame))
+        self.chart.chart.nodes[node].owner.last().is_some_and(|frame| self.code.has_type(frame))
     }
 
     /// Whether a node is a function, so that no edge passes through it.
@@ -173,7 +173,7 @@ impl<'a> InCode<'a> {
 
     /// Whether a node is a function for certain, and its author has not declared it a value or a branch.
     pub(crate) fn is_function(&self, node: usize) -> bool {
-        let declared = &self.chart.chart.boxes[node];
+        let declared = &self.chart.chart.nodes[node];
         let is_value = self.names[node].is_declared && declared.kind != NodeKind::Function;
         self.is_step(node) && self.matches[node].is_certain() && !is_value
     }
@@ -214,7 +214,7 @@ impl<'a> InCode<'a> {
         let mut missing = Vec::new();
         for (node, claim) in claims.iter().enumerate() {
             if let (Some(claim), Some(WrongNode::Missing(_))) = (claim, &wrong[node]) {
-                let file = linked_file(&self.chart.chart.boxes[node]);
+                let file = linked_file(&self.chart.chart.nodes[node]);
                 missing.push((node, MissingName { path: &claim.path, file }));
             }
         }
@@ -230,7 +230,7 @@ impl<'a> InCode<'a> {
 
     /// Returns the path of a node that could be an item of the source, and is not.
     fn unmatched_claim(&self, node: usize) -> Option<&'a Claim> {
-        let (declared, names) = (&self.chart.chart.boxes[node], &self.names[node]);
+        let (declared, names) = (&self.chart.chart.nodes[node], &self.names[node]);
         let claim = names.claim.as_ref()?;
 
         // A call tree has nodes for closures, and for calls that it could not resolve.
@@ -246,7 +246,7 @@ impl<'a> InCode<'a> {
     }
 
     fn missing(&self, node: usize, claim: &Claim, search: &CodeTextSearch) -> Option<WrongNode> {
-        let declared = &self.chart.chart.boxes[node];
+        let declared = &self.chart.chart.nodes[node];
         let is_stated = linked_file(declared).is_some() || has_class(declared, "function");
         if !is_stated && self.exists(&claim.path, search) {
             return None;
@@ -296,7 +296,7 @@ impl<'a> InCode<'a> {
     }
 
     fn moved(&self, node: usize) -> Option<WrongNode> {
-        let (declared, found) = (&self.chart.chart.boxes[node], &self.matches[node]);
+        let (declared, found) = (&self.chart.chart.nodes[node], &self.matches[node]);
         let linked = linked_file(declared).filter(|_| found.is_certain())?;
 
         // In a call tree, a returned variant links to the line that returns it.

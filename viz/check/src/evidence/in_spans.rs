@@ -89,7 +89,7 @@ impl<'a> InSpans<'a> {
     }
 
     fn find_node(&self, node: usize, names: &Names, function: Option<&str>) -> Match<usize> {
-        let declared = &self.chart.chart.boxes[node];
+        let declared = &self.chart.chart.nodes[node];
         let identity = (names.is_declared && self.chart.nodes[node].binding.is_none())
             .then_some(&*declared.id);
         let known = Vec::from_iter(identity.into_iter().chain(function));
@@ -122,7 +122,7 @@ impl<'a> InSpans<'a> {
         }
 
         // Each frame counts, so that a type within a service is told from its namesake in another.
-        let frames = &self.chart.chart.boxes[node].owner;
+        let frames = &self.chart.chart.nodes[node].owner;
         let mut is_in_frame = false;
         for frame in frames.iter().rev() {
             is_in_frame |= prefer(&mut found, |it| is_frame(&all[*it], frame));

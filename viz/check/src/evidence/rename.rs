@@ -13,7 +13,7 @@ impl InCode<'_> {
     /// Returns the name and the file of the only item that can be the node with the name `path`.
     pub(super) fn new_name(&self, node: usize, path: &str) -> Option<(String, String)> {
         let (owner, name) = split(path);
-        let url = self.chart.chart.boxes[node].url.as_deref();
+        let url = self.chart.chart.nodes[node].url.as_deref();
         let has_callee = self.chart.edges.iter().any(|edge| edge.from == node);
         let linked = url.and_then(|url| url.split_once("#L")).filter(|_| has_callee);
 

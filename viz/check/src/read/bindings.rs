@@ -33,7 +33,7 @@ pub(super) fn apply(text: &str, chart: &mut WrittenChart) -> Result<(), BlockErr
         let Some((id, name)) = comment.split_once('=') else { continue };
         let [id, name] = [id, name].map(unquoted);
 
-        let Some(node) = chart.chart.boxes.iter().position(|node| node.name == id) else {
+        let Some(node) = chart.chart.nodes.iter().position(|node| node.name == id) else {
             let reason =
                 format!("no node has the ID {id:?}; write its ID before `=`, and not its label");
             return Err(BlockError::new(line, reason));

@@ -30,7 +30,7 @@ pub(super) fn read(text: &str, budget: &mut Budget) -> Result<Parsed, BlockError
     let (boxes, nodes) = flowchart.nodes.iter().map(|it| node(&flowchart, it)).unzip();
     let (arrows, edges) = flowchart.edges.iter().map(edge).unzip();
     let title = flowchart.title.clone().unwrap_or_default();
-    let chart = Chart { name: title.clone(), title, boxes, arrows };
+    let chart = Chart { name: title.clone(), title, nodes: boxes, edges: arrows };
 
     Ok(Parsed {
         chart: WrittenChart { chart, line: 1, nodes, edges, picture },

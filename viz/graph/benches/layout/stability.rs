@@ -24,7 +24,7 @@ pub(crate) fn measure(options: &Options, table: &mut Table) {
         let is_removal = index % 2 == 0;
         let (before, after) = if is_removal { (&whole, &part) } else { (&part, &whole) };
         let middles_of_stayed = |placed: &Placed, chart: &Chart| {
-            let mut middles: Vec<Point> = placed.boxes.iter().map(|rect| rect.center()).collect();
+            let mut middles: Vec<Point> = placed.nodes.iter().map(|rect| rect.center()).collect();
             if chart.nodes.len() == whole.nodes.len() {
                 middles.remove(gone);
             }

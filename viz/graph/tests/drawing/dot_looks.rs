@@ -18,7 +18,7 @@ fn svg(text: &str) -> String {
 
 /// The size of the only node of a graph.
 fn size(attributes: &str) -> Size {
-    sized(&read(&format!("digraph{{a[{attributes}]}}"))).boxes[0].size
+    sized(&read(&format!("digraph{{a[{attributes}]}}"))).nodes[0].size
 }
 
 /// Returns the number of elements with this class.

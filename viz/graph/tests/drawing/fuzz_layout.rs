@@ -44,11 +44,11 @@ fn random_graphs_are_rejected_or_laid_out_without_violations_long_test() {
 #[cfg(panic = "unwind")]
 fn a_layout_violation_is_detected() {
     let sized = SizedNode { size: Size { width: 10.0, height: 10.0 }, ..SizedNode::default() };
-    let graph = SizedGraph { boxes: vec![sized.clone(), sized], ..SizedGraph::default() };
+    let graph = SizedGraph { nodes: vec![sized.clone(), sized], ..SizedGraph::default() };
     let mut placed = Embedded.place(&graph).expect("two boxes");
     assert!(target::check(&graph, Ok(placed.clone())));
-    placed.boxes[1] = placed.boxes[0];
+    placed.nodes[1] = placed.nodes[0];
     let check = |placed: Placed| std::panic::catch_unwind(|| target::check(&graph, Ok(placed)));
     assert!(check(placed).is_err());
-    assert!(target::graph(&[]).boxes.is_empty());
+    assert!(target::graph(&[]).nodes.is_empty());
 }

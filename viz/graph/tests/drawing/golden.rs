@@ -70,12 +70,12 @@ fn dot_is_read_back_as_the_same_graph() {
     let graph = everything();
     let chart = Chart::parse(&written(&graph, Format::Dot)).unwrap();
     assert_eq!(chart.title, graph.title);
-    for element in &chart.boxes {
+    for element in &chart.nodes {
         let id = graph.find_identity(&element.id).unwrap();
         let node = graph.node(id);
         assert_eq!((&element.owner, &element.kind), (&node.owner, &node.kind), "{}", element.id);
     }
-    let ports: Vec<_> = chart.arrows.iter().filter_map(|edge| edge.to_port.as_deref()).collect();
+    let ports: Vec<_> = chart.edges.iter().filter_map(|edge| edge.to_port.as_deref()).collect();
     assert_eq!(ports, ["term", "cb|Vec<u8>"]);
 }
 

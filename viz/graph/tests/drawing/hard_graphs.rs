@@ -26,8 +26,8 @@ fn check(what: &str, graph: &FlowGraph) -> String {
     let dot = draw(graph, &format(Format::Dot)).unwrap();
     let chart = raftlens_import::internal::Chart::parse(&dot)
         .unwrap_or_else(|e| panic!("{what}: {e}\n{dot}"));
-    assert_eq!(chart.boxes.len(), graph.node_count(), "{what}");
-    assert_eq!(chart.arrows.len(), graph.edge_count(), "{what}");
+    assert_eq!(chart.nodes.len(), graph.node_count(), "{what}");
+    assert_eq!(chart.edges.len(), graph.edge_count(), "{what}");
     let svg = draw(graph, &format(Format::Svg)).unwrap();
     let xml = roxmltree::Document::parse(&svg).unwrap_or_else(|error| panic!("{what}: {error}"));
     nothing_executable(what, &xml);
@@ -64,7 +64,7 @@ fn an_edge_between_neighbours_of_one_rank_is_straight() {
     check("flat edge", &graph);
 
     let placed = Embedded.place(&sized(&graph)).unwrap();
-    let points = &placed.arrows[3].points;
+    let points = &placed.edges[3].points;
     assert!(points.iter().all(|point| (point.x - points[0].x).abs() < 0.01), "{points:?}");
 }
 
@@ -235,7 +235,7 @@ fn inconsistent_graphs_are_rejected() {
     let side = |width: f64| Size { width, height: 10.0 };
     let one = |size: Size| SizedNode { size, ..SizedNode::default() };
     let with_node =
-        |element: SizedNode| SizedGraph { boxes: vec![element], ..SizedGraph::default() };
+        |element: SizedNode| SizedGraph { nodes: vec![element], ..SizedGraph::default() };
     for width in [f64::NAN, f64::INFINITY, -1.0, 1e9] {
         let error = Embedded.place(&with_node(one(side(width)))).unwrap_err();
         assert!(matches!(error, LayoutError::BadSize { what: "node", index: 0, .. }), "{error}");
@@ -245,7 +245,7 @@ fn inconsistent_graphs_are_rejected() {
         ..with_node(one(side(10.0)))
     };
     let no_such_node = SizedGraph {
-        arrows: vec![SizedEdge { from: 0, to: 9, ..SizedEdge::default() }],
+        edges: vec![SizedEdge { from: 0, to: 9, ..SizedEdge::default() }],
         ..with_node(one(side(10.0)))
     };
     let cluster = |parent| SizedCluster { parent, ..SizedCluster::default() };
@@ -255,7 +255,7 @@ fn inconsistent_graphs_are_rejected() {
     };
     let to_no_cluster = EdgeHints { to_cluster: Some(3), ..EdgeHints::default() };
     let no_such_cluster = SizedGraph {
-        arrows: vec![SizedEdge { hints: to_no_cluster, ..SizedEdge::default() }],
+        edges: vec![SizedEdge { hints: to_no_cluster, ..SizedEdge::default() }],
         ..with_node(one(side(10.0)))
     };
     for graph in [inside_itself, in_each_other, no_such_node, no_such_cluster] {
@@ -273,7 +273,7 @@ fn non_finite_hints_are_ignored() {
         graph.hints.box_gap = Some(bad);
         graph.hints.rank_gap = Some(bad);
         graph.hints.previous = vec![Some(Point { x: bad, y: bad }); 30];
-        for edge in &mut graph.arrows {
+        for edge in &mut graph.edges {
             edge.hints.weight = bad;
         }
         let placed = Embedded.place(&graph).unwrap();
@@ -435,6 +435,6 @@ fn a_hundred_thousand_nodes_long_test() {
 fn oversized_graphs_are_rejected_immediately_long_test() {
     use raftlens_layout::internal::{Embedded, Layout as _, LayoutError, SizedGraph, SizedNode};
     let nodes = vec![SizedNode::default(); 250_001];
-    let error = Embedded.place(&SizedGraph { boxes: nodes, ..SizedGraph::default() }).unwrap_err();
+    let error = Embedded.place(&SizedGraph { nodes: nodes, ..SizedGraph::default() }).unwrap_err();
     assert!(matches!(error, LayoutError::TooLarge { boxes: 250_001, arrows: 0 }), "{error}");
 }

@@ -64,9 +64,9 @@ fn rounded_corners_keep_two_points_of_clearance_long_test() {
     for chart in corpus::charts(CHARTS) {
         let graph = chart.sized();
         let Ok(placed) = Embedded.place(&graph) else { continue };
-        for (sized, edge) in graph.arrows.iter().zip(&placed.arrows) {
+        for (sized, edge) in graph.edges.iter().zip(&placed.edges) {
             let drawn = edge.flattened();
-            for (index, rect) in placed.boxes.iter().enumerate() {
+            for (index, rect) in placed.nodes.iter().enumerate() {
                 let is_end = index == sized.from || index == sized.to;
                 let left = clearance(&drawn, rect);
                 // Rounding cannot add clearance where the polyline itself is closer.

@@ -87,7 +87,7 @@ fn every_line_fits_in_every_font() {
             let (identity, title) = (text.to_owned(), text.to_owned());
             graph.add_node(FlowNode { identity, title, ..FlowNode::default() });
             let svg = draw(&graph, &DrawOptions::default()).unwrap();
-            let node_width = sized(&graph).boxes[0].size.width;
+            let node_width = sized(&graph).nodes[0].size.width;
             // A title that was broken into lines is measured line by line.
             let xml = roxmltree::Document::parse(&svg).unwrap();
             let is_title = |node: &roxmltree::Node<'_, '_>| {

@@ -40,7 +40,7 @@ fn no_edge_runs_over_a_title() {
     for name in CHARTS {
         let (sized, placed) = place(&chart(name, true));
         for (cluster, rect) in sized.clusters.iter().zip(&placed.clusters) {
-            for (index, edge) in placed.arrows.iter().enumerate() {
+            for (index, edge) in placed.edges.iter().enumerate() {
                 let points = edge.flattened();
                 let steps = points.windows(2).flat_map(|pair| {
                     (0..=64).map(|step| {
@@ -63,8 +63,8 @@ fn the_entry_is_leftmost() {
     for (name, entry) in ENTRIES {
         let graph = chart(name, true);
         let (_, placed) = place(&graph);
-        let rect = &placed.boxes[graph.find_identity(entry).unwrap().index()];
-        let left = placed.boxes.iter().map(|rect| rect.x).fold(f64::INFINITY, f64::min);
+        let rect = &placed.nodes[graph.find_identity(entry).unwrap().index()];
+        let left = placed.nodes.iter().map(|rect| rect.x).fold(f64::INFINITY, f64::min);
         assert!(rect.x < left + rect.width, "{name}: {entry} begins at {}", rect.x);
     }
 }
@@ -76,7 +76,7 @@ fn almost_all_edges_run_to_the_right() {
         let graph = chart(name, true);
         let (_, placed) = place(&graph);
         for (_, from, to, _) in graph.edges() {
-            let middle = |index: usize| placed.boxes[index].center().x;
+            let middle = |index: usize| placed.nodes[index].center().x;
             edges += 1;
             backwards += usize::from(middle(from.index()) > middle(to.index()) + 1.0);
         }

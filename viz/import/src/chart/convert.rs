@@ -25,11 +25,11 @@ pub fn chart(document: &Document) -> Result<Chart, ChartError> {
     let mut fields = Vec::with_capacity(document.nodes.len());
     for (index, used_ports) in document.used_ports().iter().enumerate() {
         let (node, rows) = chart_node(document, index, &clusters, used_ports);
-        chart.boxes.push(node);
+        chart.nodes.push(node);
         fields.push(rows);
     }
     for edge in &document.edges {
-        chart.arrows.push(convert_edge(&chart, edge, &fields)?);
+        chart.edges.push(convert_edge(&chart, edge, &fields)?);
     }
     Ok(chart)
 }
@@ -128,7 +128,7 @@ fn field(
         Some(at) => Ok(Some(rows[at].1.clone())),
         None if COMPASS_POINTS.contains(&port) => Ok(None),
         None => {
-            let name = chart.boxes[end.node].name.clone();
+            let name = chart.nodes[end.node].name.clone();
             Err(ChartError::NoSuchField { name, port: port.to_owned() })
         }
     }

@@ -27,23 +27,23 @@ digraph inspect {
 fn nodes_have_identity_owner_kind_and_source() {
     let chart = Chart::parse(CHART).unwrap();
     assert_eq!((chart.name.as_str(), chart.title.as_str()), ("inspect", "Peer \"inspect\""));
-    let ids: Vec<&str> = chart.boxes.iter().map(|of| of.id.as_str()).collect();
+    let ids: Vec<&str> = chart.nodes.iter().map(|of| of.id.as_str()).collect();
     assert_eq!(ids, ["Peer::propose", "LeaseState::Valid", "command", "bound", "later"]);
-    assert_eq!(chart.boxes[1].owner, ["Peer", "leader lease"]);
-    assert_eq!(chart.boxes[1].kind, NodeKind::Case);
+    assert_eq!(chart.nodes[1].owner, ["Peer", "leader lease"]);
+    assert_eq!(chart.nodes[1].kind, NodeKind::Case);
     let fields = vec!["term".to_owned(), "cb|k".to_owned()];
-    assert_eq!(chart.boxes[2].kind, NodeKind::Struct { fields });
-    assert_eq!(chart.boxes[2].title, "RaftCommand");
-    assert_eq!(chart.boxes[3].kind, NodeKind::Variable);
-    assert_eq!(chart.boxes[3].classes, ["variable", "external"]);
-    assert_eq!(chart.boxes[0].url.as_deref(), Some("core/src/peer/propose.rs#L12"));
+    assert_eq!(chart.nodes[2].kind, NodeKind::Struct { fields });
+    assert_eq!(chart.nodes[2].title, "RaftCommand");
+    assert_eq!(chart.nodes[3].kind, NodeKind::Variable);
+    assert_eq!(chart.nodes[3].classes, ["variable", "external"]);
+    assert_eq!(chart.nodes[0].url.as_deref(), Some("core/src/peer/propose.rs#L12"));
 }
 
 #[test]
 fn edges_have_kind_and_field() {
     let chart = Chart::parse(CHART).unwrap();
     let edges: Vec<(usize, usize, EdgeKind, Option<&str>)> = chart
-        .arrows
+        .edges
         .iter()
         .map(|edge| (edge.from, edge.to, edge.kind, edge.to_port.as_deref()))
         .collect();
@@ -68,16 +68,16 @@ fn a_chart_is_a_graph_and_its_dot_is_the_same_chart() {
     };
     let again = Chart::parse(&raftlens_render::internal::draw(&graph, &options).unwrap()).unwrap();
     let nodes = |chart: &Chart| -> Vec<(String, Vec<String>, NodeKind)> {
-        let mut all: Vec<_> = (chart.boxes.iter())
+        let mut all: Vec<_> = (chart.nodes.iter())
             .map(|of| (of.id.clone(), of.owner.clone(), of.kind.clone()))
             .collect();
         all.sort_by(|a, b| a.0.cmp(&b.0));
         all
     };
     let edges = |chart: &Chart| -> Vec<(String, String, EdgeKind, Option<String>)> {
-        let id = |index: usize| chart.boxes[index].id.clone();
+        let id = |index: usize| chart.nodes[index].id.clone();
         let edge = |a: &ChartEdge| (id(a.from), id(a.to), a.kind, a.to_port.clone());
-        chart.arrows.iter().map(edge).collect()
+        chart.edges.iter().map(edge).collect()
     };
     assert_eq!(nodes(&again), nodes(&chart));
     assert_eq!(edges(&again), edges(&chart));
@@ -92,12 +92,12 @@ fn defaults_hold_inside_their_cluster_and_backslash_n_is_the_name() {
     );
     let chart = chart.unwrap();
     let titles: Vec<(&str, &NodeKind)> =
-        chart.boxes.iter().map(|of| (of.title.as_str(), &of.kind)).collect();
+        chart.nodes.iter().map(|of| (of.title.as_str(), &of.kind)).collect();
     // `c` appears only in an edge, so it takes that edge's cluster and defaults.
     let case = &NodeKind::Case;
     assert_eq!(titles, [("a", &NodeKind::Function), ("b", case), ("c", case)]);
-    assert_eq!(chart.boxes[2].owner, ["x"]);
-    let kinds: Vec<EdgeKind> = chart.arrows.iter().map(|edge| edge.kind).collect();
+    assert_eq!(chart.nodes[2].owner, ["x"]);
+    let kinds: Vec<EdgeKind> = chart.edges.iter().map(|edge| edge.kind).collect();
     assert_eq!(kinds, [EdgeKind::Data, EdgeKind::Call]);
 }
 

@@ -364,7 +364,7 @@ fn ranks(document: &Document, clusters: &Clusters, nodes: &[NodeId]) -> Vec<Auth
                 let same = owner.iter().zip(&node_owner).take_while(|(a, b)| a == b).count();
                 owner.truncate(same);
             }
-            ranks.push(AuthoredRank { kind, word: value.text.to_string(), owner, boxes: members });
+            ranks.push(AuthoredRank { kind, word: value.text.to_string(), owner, nodes: members });
         }
     }
     ranks

@@ -95,7 +95,7 @@ fn labels_become_plain_text() {
 #[test]
 fn arrows_have_a_stroke_direction_and_label() {
     // The flags are: directed, dotted, thick, invisible.
-    for (arrows, label, flags) in [
+    for (edges, label, flags) in [
         (
             &["-->", "---->", "--o", "--x", " e@--> ", "\n-->\n"][..],
             None,
@@ -107,7 +107,7 @@ fn arrows_have_a_stroke_direction_and_label() {
         (&["== t ===", "<== t ==>"], Some("t"), [false, false, true, false]),
         (&["~~~"], None, [false, false, false, true]),
     ] {
-        for arrow in arrows {
+        for arrow in edges {
             let chart = chart(&format!("a-1.x{arrow}b/c:d"));
             let edge = &chart.edges[0];
             assert_eq!(ids(&chart), ["a-1.x", "b/c:d"], "{arrow}");

@@ -74,7 +74,7 @@ impl ChannelGrid {
             }
         }
 
-        for rect in &placed.boxes {
+        for rect in &placed.nodes {
             grid.add_cost(&grown(rect, CLEARANCE + PITCH), [NEAR_NODE_COST; 2]);
             grid.update(&grown(rect, CLEARANCE), |point| point.is_blocked = true);
         }

@@ -30,12 +30,12 @@ struct Surroundings<'a> {
 
 /// Places the labels of some edges. Those of the others stay.
 pub(super) fn place(graph: &SizedGraph, placed: &mut Placed, mut order: Vec<usize>) {
-    let others = placed.arrows.iter().enumerate().filter(|(index, _)| !order.contains(index));
+    let others = placed.edges.iter().enumerate().filter(|(index, _)| !order.contains(index));
     let titles = placed.clusters.iter().zip(&graph.clusters);
     let titles = titles.map(|(rect, cluster)| title_rect(rect, cluster.title));
     let mut around = Surroundings {
         texts: placed
-            .boxes
+            .nodes
             .iter()
             .copied()
             .chain(titles)
@@ -43,7 +43,7 @@ pub(super) fn place(graph: &SizedGraph, placed: &mut Placed, mut order: Vec<usiz
             .collect(),
         clusters: &placed.clusters,
         lines: placed
-            .arrows
+            .edges
             .iter()
             .map(|edge| samples(&edge.points, PITCH / 2.0).collect())
             .collect(),
@@ -52,8 +52,8 @@ pub(super) fn place(graph: &SizedGraph, placed: &mut Placed, mut order: Vec<usiz
     // A short edge has the fewest positions to choose from.
     order.sort_by_key(|index| around.lines[*index].len());
     for index in order {
-        let Some(size) = graph.arrows[index].label else { continue };
-        let edge = &mut placed.arrows[index];
+        let Some(size) = graph.edges[index].label else { continue };
+        let edge = &mut placed.edges[index];
 
         // The old position overlaps no node, which comes first.
         edge.label = around.best_position(index, &edge.points, size).or(edge.label);

@@ -26,7 +26,7 @@ const OVERLAP_LENGTH: f64 = 18.0;
 
 /// Widens each gap between ranks that has too few tracks for its steep edges.
 pub fn widen_gaps(placed: &mut Placed) {
-    if placed.arrows.len() > MAX_EDGES {
+    if placed.edges.len() > MAX_EDGES {
         return;
     }
 
@@ -43,8 +43,8 @@ pub fn widen_gaps(placed: &mut Placed) {
 
 /// Returns the ranges of x that have no node and no label, from left to right.
 fn gaps(placed: &Placed) -> Vec<(f64, f64)> {
-    let labels = placed.arrows.iter().filter_map(|edge| edge.label.as_ref());
-    let mut rects: Vec<&Rect> = placed.boxes.iter().chain(labels).collect();
+    let labels = placed.edges.iter().filter_map(|edge| edge.label.as_ref());
+    let mut rects: Vec<&Rect> = placed.nodes.iter().chain(labels).collect();
     rects.sort_by(|a, b| a.x.total_cmp(&b.x));
 
     let mut gaps = Vec::new();
@@ -73,7 +73,7 @@ fn widest_between_borders(placed: &Placed, left: f64, right: f64) -> (f64, f64) 
 /// Stevens, 1971).
 fn tracks(placed: &Placed, left: f64, right: f64) -> usize {
     let mut ends: Vec<(f64, isize)> = Vec::new();
-    for edge in &placed.arrows {
+    for edge in &placed.edges {
         let in_gap = edge.points.windows(2).filter(|pair| {
             let middle = f64::midpoint(pair[0].x, pair[1].x);
             is_steep(pair[0], pair[1]) && (left..=right).contains(&middle)
@@ -97,8 +97,8 @@ fn tracks(placed: &Placed, left: f64, right: f64) -> usize {
 
 /// Moves everything right of `x` by `width`.
 fn insert_space(placed: &mut Placed, x: f64, width: f64) {
-    let labels = placed.arrows.iter_mut().filter_map(|edge| edge.label.as_mut());
-    for rect in placed.boxes.iter_mut().chain(&mut placed.clusters).chain(labels) {
+    let labels = placed.edges.iter_mut().filter_map(|edge| edge.label.as_mut());
+    for rect in placed.nodes.iter_mut().chain(&mut placed.clusters).chain(labels) {
         if rect.x > x {
             rect.x += width;
         } else if rect.right() > x {
@@ -106,7 +106,7 @@ fn insert_space(placed: &mut Placed, x: f64, width: f64) {
         }
     }
 
-    let points = placed.arrows.iter_mut().flat_map(|edge| &mut edge.points);
+    let points = placed.edges.iter_mut().flat_map(|edge| &mut edge.points);
     points.filter(|point| point.x > x).for_each(|point| point.x += width);
     placed.size.width += width;
 }
@@ -118,14 +118,14 @@ fn is_steep(from: Point, to: Point) -> bool {
 
 /// Routes the edges again that are steep or lie on another, and then places all labels.
 pub fn separate_edges(graph: &SizedGraph, placed: &mut Placed) {
-    if placed.arrows.len() > MAX_EDGES {
+    if placed.edges.len() > MAX_EDGES {
         return;
     }
     let Some(mut grid) = ChannelGrid::new(graph, placed) else { return };
 
     let unclear = unclear_edges(graph, placed);
-    for index in (0..placed.arrows.len()).filter(|index| !unclear.contains(index)) {
-        grid.occupy(&placed.arrows[index].points, 1);
+    for index in (0..placed.edges.len()).filter(|index| !unclear.contains(index)) {
+        grid.occupy(&placed.edges[index].points, 1);
     }
 
     // Each edge first avoids the shorter ones. In the second round it knows all others.
@@ -133,16 +133,16 @@ pub fn separate_edges(graph: &SizedGraph, placed: &mut Placed) {
     for round in 0..2 {
         for index in &unclear {
             if round > 0 {
-                grid.occupy(&placed.arrows[*index].points, -1);
+                grid.occupy(&placed.edges[*index].points, -1);
             }
             if let Some(points) = router.route(&grid, placed, *index) {
-                placed.arrows[*index].points = points;
+                placed.edges[*index].points = points;
             }
-            grid.occupy(&placed.arrows[*index].points, 1);
+            grid.occupy(&placed.edges[*index].points, 1);
         }
     }
 
-    labels::place(graph, placed, (0..graph.arrows.len()).collect());
+    labels::place(graph, placed, (0..graph.edges.len()).collect());
     placed.normalize();
 }
 
@@ -158,15 +158,15 @@ pub(crate) fn add_edges(
     }
 
     let mut grid = ChannelGrid::new(graph, &placed).filter(|_| missing.len() <= MAX_EDGES)?;
-    for edge in &placed.arrows {
+    for edge in &placed.edges {
         grid.occupy(&edge.points, 1);
         edge.label.inspect(|label| grid.avoid(label));
     }
 
     let mut router = Router::new(graph, &grid);
     for index in missing {
-        placed.arrows[*index].points = router.route(&grid, &placed, *index)?;
-        grid.occupy(&placed.arrows[*index].points, 1);
+        placed.edges[*index].points = router.route(&grid, &placed, *index)?;
+        grid.occupy(&placed.edges[*index].points, 1);
     }
 
     labels::place(graph, &mut placed, missing.to_vec());
@@ -176,14 +176,14 @@ pub(crate) fn add_edges(
 
 /// Returns the edges that cannot keep their path, the shortest first.
 fn unclear_edges(graph: &SizedGraph, placed: &Placed) -> Vec<usize> {
-    let mut order: Vec<usize> = (0..placed.arrows.len()).collect();
-    order.retain(|index| graph.arrows[*index].from != graph.arrows[*index].to);
-    order.sort_by_key(|index| samples(&placed.arrows[*index].points, PITCH).count());
+    let mut order: Vec<usize> = (0..placed.edges.len()).collect();
+    order.retain(|index| graph.edges[*index].from != graph.edges[*index].to);
+    order.sort_by_key(|index| samples(&placed.edges[*index].points, PITCH).count());
 
     let mut kept = KeptEdges::default();
     order.retain(|index| {
-        let (edge, points) = (&graph.arrows[*index], &placed.arrows[*index].points);
-        let is_clear = is_gentle(points, &placed.boxes[edge.from], &placed.boxes[edge.to]);
+        let (edge, points) = (&graph.edges[*index], &placed.edges[*index].points);
+        let is_clear = is_gentle(points, &placed.nodes[edge.from], &placed.nodes[edge.to]);
         !(is_clear && kept.add(*index, points))
     });
     order

@@ -61,14 +61,14 @@ impl<'a> Router<'a> {
         placed: &Placed,
         index: usize,
     ) -> Option<Vec<Point>> {
-        let edge = &self.graph.arrows[index];
+        let edge = &self.graph.edges[index];
         let starts = self.terminals(grid, placed, (edge.from, edge.from_port), true);
         let mut ends: HashMap<usize, Vec<Terminal>> = HashMap::new();
         for end in self.terminals(grid, placed, (edge.to, edge.to_port), false) {
             ends.entry(end.index).or_default().push(end);
         }
 
-        let target = grown(&placed.boxes[edge.to], HEAD_STUB + PITCH);
+        let target = grown(&placed.nodes[edge.to], HEAD_STUB + PITCH);
         let (last, end) =
             self.search(grid, &starts, &ends, &target, self.preferences(placed, index))?;
 
@@ -82,16 +82,16 @@ impl<'a> Router<'a> {
     }
 
     fn preferences(&self, placed: &Placed, index: usize) -> Preferences {
-        let (graph, edge) = (self.graph, &self.graph.arrows[index]);
+        let (graph, edge) = (self.graph, &self.graph.edges[index]);
         let mut own_clusters = graph.clusters_of(edge.from);
         own_clusters.extend(graph.clusters_of(edge.to));
 
         // The shorter edges of a fan are routed first, and must leave the tracks near its hub to the others.
-        let fan_out = graph.arrows.iter().filter(|other| other.from == edge.from).count();
-        let fan_in = graph.arrows.iter().filter(|other| other.to == edge.to).count();
+        let fan_out = graph.edges.iter().filter(|other| other.from == edge.from).count();
+        let fan_in = graph.edges.iter().filter(|other| other.to == edge.to).count();
         let track_x = match fan_out >= fan_in {
-            true => placed.boxes[edge.to].x,
-            false => placed.boxes[edge.from].right(),
+            true => placed.nodes[edge.to].x,
+            false => placed.nodes[edge.from].right(),
         };
         Preferences { own_clusters, track_x }
     }
@@ -159,7 +159,7 @@ impl<'a> Router<'a> {
         (node, port): (usize, Option<usize>),
         is_tail: bool,
     ) -> Vec<Terminal> {
-        let (rect, sized) = (&placed.boxes[node], &self.graph.boxes[node]);
+        let (rect, sized) = (&placed.nodes[node], &self.graph.nodes[node]);
         let row = port.map(|port| sized.ports[port].area.moved(rect.x, rect.y));
         let (stub, side_costs) =
             if is_tail { (TAIL_STUB, TAIL_SIDE_COSTS) } else { (HEAD_STUB, HEAD_SIDE_COSTS) };

@@ -37,13 +37,13 @@ struct CurvePort {
 
 /// Gives each edge its points. Returns those that lead backwards, or would cross a title.
 pub(super) fn add(tree: &Tree<'_>, grid: &ColumnGrid, draft: &mut RowDraft) -> Vec<usize> {
-    let edges = &tree.graph.arrows;
+    let edges = &tree.graph.edges;
     let (mut forward, mut missing) = (Vec::new(), Vec::new());
     for (index, edge) in edges.iter().enumerate() {
         if !edge.hints.constraint {
             missing.push(index);
         } else if grid.columns[edge.from] == grid.columns[edge.to] {
-            draft.placed.arrows[index].points = straight_down(tree, draft, index);
+            draft.placed.edges[index].points = straight_down(tree, draft, index);
         } else {
             forward.push(index);
         }
@@ -57,7 +57,7 @@ pub(super) fn add(tree: &Tree<'_>, grid: &ColumnGrid, draft: &mut RowDraft) -> V
         forward.iter().partition(|it| tree.is_tree_edge(**it));
     for index in in_tree {
         let ends = (starts[index], ends[index]);
-        draft.placed.arrows[index].points = curve(tree, grid, draft, index, ends, None);
+        draft.placed.edges[index].points = curve(tree, grid, draft, index, ends, None);
     }
 
     // The contours keep only the edges of the tree clear of the titles, and of each other.
@@ -69,10 +69,10 @@ pub(super) fn add(tree: &Tree<'_>, grid: &ColumnGrid, draft: &mut RowDraft) -> V
             !titles.iter().any(|title| points.windows(2).any(|it| crosses(&it[0], &it[1], title)))
         });
 
-        match choices.min_by_key(|points| shared_length(points, &draft.placed.arrows)) {
-            Some(points) => draft.placed.arrows[index].points = points,
+        match choices.min_by_key(|points| shared_length(points, &draft.placed.edges)) {
+            Some(points) => draft.placed.edges[index].points = points,
             None => {
-                draft.placed.arrows[index].label = None;
+                draft.placed.edges[index].label = None;
                 missing.push(index);
             }
         }
@@ -130,8 +130,8 @@ fn length_along(one: &[Point], other: &[Point]) -> f64 {
 
 /// Returns the edge to a callee below its caller.
 fn straight_down(tree: &Tree<'_>, draft: &RowDraft, index: usize) -> Vec<Point> {
-    let edge = &tree.graph.arrows[index];
-    let (tail, head) = (draft.placed.boxes[edge.from], draft.placed.boxes[edge.to]);
+    let edge = &tree.graph.edges[index];
+    let (tail, head) = (draft.placed.nodes[edge.from], draft.placed.nodes[edge.to]);
 
     let x = if edge.label.is_some() { tail.x + LABEL_INDENT / 2.0 + 3.0 } else { tail.center().x };
     vec![Point { x, y: tail.bottom() }, Point { x, y: head.y }]
@@ -145,21 +145,21 @@ fn ports(
     edges: &[usize],
     is_tail: bool,
 ) -> Vec<CurvePort> {
-    let line = |node: usize| draft.placed.boxes[node].y + tree.anchor(node);
-    let mut ports = vec![CurvePort::default(); tree.graph.arrows.len()];
+    let line = |node: usize| draft.placed.nodes[node].y + tree.anchor(node);
+    let mut ports = vec![CurvePort::default(); tree.graph.edges.len()];
 
     // By node: its edges, each with the y that it bends to.
-    let mut fans = vec![Vec::new(); tree.graph.boxes.len()];
+    let mut fans = vec![Vec::new(); tree.graph.nodes.len()];
     for index in edges.iter().copied() {
-        let edge = &tree.graph.arrows[index];
+        let edge = &tree.graph.edges[index];
         let (own, other, field) = match is_tail {
             true => (edge.from, edge.to, edge.from_port),
             false => (edge.to, edge.from, edge.to_port),
         };
 
         if let Some(field) = field {
-            let row = tree.graph.boxes[own].ports[field].area;
-            ports[index].y = draft.placed.boxes[own].y + row.center().y;
+            let row = tree.graph.nodes[own].ports[field].area;
+            ports[index].y = draft.placed.nodes[own].y + row.center().y;
         } else if grid.columns[edge.from] + 1 < grid.columns[edge.to] {
             fans[own].push((index, draft.lanes[index]));
         } else {
@@ -201,9 +201,9 @@ fn curve(
     (start, end): (CurvePort, CurvePort),
     track: Option<f64>,
 ) -> Vec<Point> {
-    let edge = &tree.graph.arrows[index];
+    let edge = &tree.graph.edges[index];
     let (first, last) = (grid.columns[edge.from], grid.columns[edge.to] - 1);
-    let mut points = vec![Point { x: draft.placed.boxes[edge.from].right(), y: start.y }];
+    let mut points = vec![Point { x: draft.placed.nodes[edge.from].right(), y: start.y }];
     if first < last {
         add_bend(&mut points, channel(draft, grid, first), draft.lanes[index], start.bend);
     }
@@ -215,7 +215,7 @@ fn curve(
         None => add_bend(&mut points, gap, end.y, bend),
     }
 
-    points.push(Point { x: draft.placed.boxes[edge.to].x, y: end.y });
+    points.push(Point { x: draft.placed.nodes[edge.to].x, y: end.y });
     points
 }
 

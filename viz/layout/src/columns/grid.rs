@@ -62,7 +62,7 @@ struct Constraints(DiGraph<(), Rule>);
 impl Constraints {
     /// Returns the rules of the tree edges and the frames. They have no cycle.
     fn of(tree: &Tree<'_>) -> Constraints {
-        let (nodes, frames) = (tree.graph.boxes.len(), tree.graph.clusters.len());
+        let (nodes, frames) = (tree.graph.nodes.len(), tree.graph.clusters.len());
         let mut constraints = Constraints(DiGraph::new());
         (0..nodes + frames).for_each(|_| _ = constraints.0.add_node(()));
 
@@ -72,7 +72,7 @@ impl Constraints {
             }
 
             let Some(edge) = tree.tree_edges[node] else { continue };
-            let caller = tree.graph.arrows[edge].from;
+            let caller = tree.graph.edges[edge].from;
             constraints.add(caller, node, Rule::Edge(edge));
             for frame in &tree.frames[caller][tree.shared_frames(node)..] {
                 constraints.add(nodes + frame, node, Rule::Exit);
@@ -124,7 +124,7 @@ pub fn limit_columns(graph: &mut SizedGraph, max_columns: usize, is_optional: &[
     let mut constraints = Constraints::of(&tree);
 
     let mut hints = Vec::new();
-    for (index, edge) in graph.arrows.iter().enumerate() {
+    for (index, edge) in graph.edges.iter().enumerate() {
         let constraint = tree.is_tree_edge(index);
 
         // The label of a further edge takes the place of a node.
@@ -139,7 +139,7 @@ pub fn limit_columns(graph: &mut SizedGraph, max_columns: usize, is_optional: &[
         add_further_edges(&tree, &mut constraints, &mut hints, (max_columns, is_optional));
         remove_stacks(&constraints, &mut hints, max_columns);
     }
-    graph.arrows.iter_mut().zip(hints).for_each(|(edge, hints)| edge.hints = hints);
+    graph.edges.iter_mut().zip(hints).for_each(|(edge, hints)| edge.hints = hints);
 }
 
 /// Makes each further edge a constraint, unless it closes a cycle or is not worth a column.
@@ -153,7 +153,7 @@ fn add_further_edges(
     further.sort_by_key(|edge| is_optional[*edge]);
 
     for index in further {
-        let (tail, head) = (tree.graph.arrows[index].from, tree.graph.arrows[index].to);
+        let (tail, head) = (tree.graph.edges[index].from, tree.graph.edges[index].to);
         if tree.caller(head).is_none() || constraints.leads_to(head, tail) {
             continue;
         }
@@ -188,7 +188,7 @@ impl ColumnGrid {
     }
 
     pub(super) fn of_tree(tree: &Tree<'_>) -> Option<ColumnGrid> {
-        let edges = &tree.graph.arrows;
+        let edges = &tree.graph.edges;
         let mut constraints = Constraints::of(tree);
         for (index, edge) in edges.iter().enumerate() {
             if edge.hints.constraint && !tree.is_tree_edge(index) {
@@ -197,7 +197,7 @@ impl ColumnGrid {
         }
 
         let mut columns = constraints.columns(&Vec::from_iter(edges.iter().map(|it| it.hints)))?;
-        let last_columns = columns.split_off(tree.graph.boxes.len());
+        let last_columns = columns.split_off(tree.graph.nodes.len());
         let mut first_columns = last_columns.clone();
         for (frames, column) in tree.frames.iter().zip(&columns) {
             frames.iter().for_each(|it| first_columns[*it] = first_columns[*it].min(*column));
@@ -259,9 +259,9 @@ impl ColumnGrid {
 
     /// Makes each gap as wide as its largest fan of edges needs.
     fn add_channels(&mut self, graph: &SizedGraph) {
-        let (mut leaving, mut arriving) = (vec![0; graph.boxes.len()], vec![0; graph.boxes.len()]);
+        let (mut leaving, mut arriving) = (vec![0; graph.nodes.len()], vec![0; graph.nodes.len()]);
         let mut fans = vec![1; self.len()];
-        for edge in &graph.arrows {
+        for edge in &graph.edges {
             let (first, last) = (self.columns[edge.from], self.columns[edge.to]);
             if first < last {
                 leaving[edge.from] += 1;

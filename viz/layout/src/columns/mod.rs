@@ -45,7 +45,7 @@ pub fn place_columns(graph: &SizedGraph) -> Result<Option<Placed>, LayoutError> 
 /// Returns the room that the further edges of a tree may need around it, in points.
 pub fn track_room(graph: &SizedGraph) -> f64 {
     let tree = Tree::new(graph);
-    if (0..graph.arrows.len()).all(|edge| tree.is_tree_edge(edge)) { 0.0 } else { TRACK_ROOM }
+    if (0..graph.edges.len()).all(|edge| tree.is_tree_edge(edge)) { 0.0 } else { TRACK_ROOM }
 }
 
 /// Returns the size that [`place_columns`] needs at most. It draws no edge, which would take most of the time.

@@ -115,7 +115,7 @@ struct Stacker<'a> {
 
 /// Places all nodes, frames and labels.
 pub(super) fn place(tree: &Tree<'_>, grid: &ColumnGrid) -> RowDraft {
-    let count = tree.graph.boxes.len();
+    let count = tree.graph.nodes.len();
     let mut stacker = Stacker {
         tree,
         grid,
@@ -133,7 +133,7 @@ pub(super) fn place(tree: &Tree<'_>, grid: &ColumnGrid) -> RowDraft {
     let mut draft = RowDraft::new(tree, grid);
     stacker.set_parts(&mut draft, &forest.parts, 0.0);
     for node in 0..count {
-        let line = draft.placed.boxes[node].y + tree.anchor(node);
+        let line = draft.placed.nodes[node].y + tree.anchor(node);
         stacker.set_parts(&mut draft, &stacker.parts[node], line);
     }
 
@@ -148,7 +148,7 @@ impl Stacker<'_> {
         let caption = tree.caption(node).map_or(0.0, |label| label.height + LABEL_GAP);
         let mut own = Extent {
             top: -tree.anchor(node) - caption,
-            bottom: tree.graph.boxes[node].size.height - tree.anchor(node),
+            bottom: tree.graph.nodes[node].size.height - tree.anchor(node),
         };
 
         let mut callees = self.callees(node);
@@ -156,7 +156,7 @@ impl Stacker<'_> {
         let distance = match block.contour.0.get(&column) {
             Some(below) => {
                 // A label stands beside the edge, which is then long enough.
-                let callee = tree.graph.arrows[tree.out_edges[node][0]].to;
+                let callee = tree.graph.edges[tree.out_edges[node][0]].to;
                 let gap =
                     if tree.caption(callee).is_some() { SIBLING_GAP / 2.0 } else { STACK_GAP };
                 let distance = own.bottom + gap - below.top;
@@ -181,7 +181,7 @@ impl Stacker<'_> {
 
         let mut siblings = Vec::new();
         for index in tree.out_edges[node].iter().copied() {
-            let edge = &tree.graph.arrows[index];
+            let edge = &tree.graph.edges[index];
             let skipped = first..self.grid.columns[edge.to];
 
             let mut sibling = if tree.is_tree_edge(index) {
@@ -266,15 +266,15 @@ impl Stacker<'_> {
             match part {
                 RowPart::Node(node) => {
                     let top = y - tree.anchor(node);
-                    draft.placed.boxes[node].y = top;
+                    draft.placed.nodes[node].y = top;
 
                     let Some(edge) = tree.tree_edges[node] else { continue };
-                    let (tail, column) = (tree.graph.arrows[edge].from, grid.columns[node]);
+                    let (tail, column) = (tree.graph.edges[edge].from, grid.columns[node]);
                     draft.lanes[edge] = y;
                     draft.set_label(tree, edge, (column, top), grid.columns[tail] == column);
                 }
                 RowPart::Lane(edge) => {
-                    let column = grid.columns[tree.graph.arrows[edge].from] + 1;
+                    let column = grid.columns[tree.graph.edges[edge].from] + 1;
                     draft.lanes[edge] = y;
                     draft.set_label(tree, edge, (column, y), false);
                 }
@@ -308,7 +308,7 @@ impl RowDraft {
     fn new(tree: &Tree<'_>, grid: &ColumnGrid) -> RowDraft {
         let graph = tree.graph;
         let mut widths = vec![0.0_f64; grid.len()];
-        for (node, column) in graph.boxes.iter().zip(&grid.columns) {
+        for (node, column) in graph.nodes.iter().zip(&grid.columns) {
             widths[*column] = widths[*column].max(node.size.width);
         }
 
@@ -318,33 +318,33 @@ impl RowDraft {
             x += margins.left + width + margins.right + margins.channel;
         }
 
-        let boxes = graph.boxes.iter().zip(&grid.columns).map(|(node, column)| {
+        let nodes = graph.nodes.iter().zip(&grid.columns).map(|(node, column)| {
             let Size { width, height } = node.size;
             Rect { x: lefts[*column], y: 0.0, width, height }
         });
         let placed = Placed {
-            boxes: boxes.collect(),
+            nodes: nodes.collect(),
             clusters: vec![Rect::default(); graph.clusters.len()],
-            arrows: vec![PlacedEdge::default(); graph.arrows.len()],
+            edges: vec![PlacedEdge::default(); graph.edges.len()],
             size: Size::default(),
         };
-        RowDraft { placed, lanes: vec![0.0; graph.arrows.len()], lefts, widths }
+        RowDraft { placed, lanes: vec![0.0; graph.edges.len()], lefts, widths }
     }
 
     /// Puts the label of an edge into a column, above a y.
     fn set_label(&mut self, tree: &Tree<'_>, edge: usize, at: (usize, f64), is_stacked: bool) {
-        let Some(Size { width, height }) = tree.graph.arrows[edge].label else { return };
+        let Some(Size { width, height }) = tree.graph.edges[edge].label else { return };
         let (column, bottom) = at;
 
         let indent = if is_stacked { LABEL_INDENT } else { (self.widths[column] - width) / 2.0 };
         let (x, y) = (self.lefts[column] + indent, bottom - LABEL_GAP - height);
-        self.placed.arrows[edge].label = Some(Rect { x, y, width, height });
+        self.placed.edges[edge].label = Some(Rect { x, y, width, height });
     }
 
     /// Moves each leaf that earlier nodes lead to as well up to the middle of them, as far as it has room.
     fn raise_outcomes(&mut self, tree: &Tree<'_>, grid: &ColumnGrid) {
-        let mut tails = vec![Vec::new(); tree.graph.boxes.len()];
-        for edge in tree.graph.arrows.iter().filter(|edge| edge.hints.constraint) {
+        let mut tails = vec![Vec::new(); tree.graph.nodes.len()];
+        for edge in tree.graph.edges.iter().filter(|edge| edge.hints.constraint) {
             tails[edge.to].push(edge.from);
         }
 
@@ -356,11 +356,11 @@ impl RowDraft {
                 continue;
             }
 
-            let lines = tails.iter().map(|tail| self.placed.boxes[*tail].y + tree.anchor(*tail));
+            let lines = tails.iter().map(|tail| self.placed.nodes[*tail].y + tree.anchor(*tail));
             let wanted = lines.sum::<f64>() / tails.len() as f64 - tree.anchor(node);
             let highest = self.bottom_above(tree, grid, node) + COUSIN_GAP;
 
-            let rect = &mut self.placed.boxes[node];
+            let rect = &mut self.placed.nodes[node];
             rect.y = rect.y.min(wanted.max(highest));
         }
     }
@@ -370,7 +370,7 @@ impl RowDraft {
         let column = grid.columns[node];
         let mut bottoms = Vec::new();
 
-        let others = self.placed.boxes.iter().zip(&grid.columns);
+        let others = self.placed.nodes.iter().zip(&grid.columns);
         bottoms.extend(others.filter(|(_, own)| **own == column).map(|(rect, _)| rect.bottom()));
 
         for (frame, rect) in self.placed.clusters.iter().enumerate() {
@@ -378,12 +378,12 @@ impl RowDraft {
                 bottoms.extend([rect.y + tree.graph.clusters[frame].title.height, rect.bottom()]);
             }
         }
-        for (edge, lane) in tree.graph.arrows.iter().zip(&self.lanes) {
+        for (edge, lane) in tree.graph.edges.iter().zip(&self.lanes) {
             let skipped = grid.columns[edge.from] + 1..grid.columns[edge.to];
             bottoms.extend((edge.hints.constraint && skipped.contains(&column)).then_some(*lane));
         }
 
-        let top = self.placed.boxes[node].y;
+        let top = self.placed.nodes[node].y;
         bottoms.into_iter().filter(|bottom| *bottom <= top).fold(f64::NEG_INFINITY, f64::max)
     }
 }

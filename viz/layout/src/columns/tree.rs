@@ -15,7 +15,7 @@ pub(super) struct Tree<'a> {
 
 impl<'a> Tree<'a> {
     pub(super) fn new(graph: &'a SizedGraph) -> Tree<'a> {
-        let count = graph.boxes.len();
+        let count = graph.nodes.len();
         let mut tree = Tree {
             graph,
             tree_edges: vec![None; count],
@@ -24,7 +24,7 @@ impl<'a> Tree<'a> {
         };
         tree.frames.iter_mut().for_each(|frames| frames.reverse());
 
-        for (index, edge) in graph.arrows.iter().enumerate() {
+        for (index, edge) in graph.edges.iter().enumerate() {
             tree.out_edges[edge.from].push(index);
             if edge.from < edge.to {
                 tree.tree_edges[edge.to].get_or_insert(index);
@@ -34,11 +34,11 @@ impl<'a> Tree<'a> {
     }
 
     pub(super) fn is_tree_edge(&self, edge: usize) -> bool {
-        self.tree_edges[self.graph.arrows[edge].to] == Some(edge)
+        self.tree_edges[self.graph.edges[edge].to] == Some(edge)
     }
 
     pub(super) fn caller(&self, node: usize) -> Option<usize> {
-        self.tree_edges[node].map(|edge| self.graph.arrows[edge].from)
+        self.tree_edges[node].map(|edge| self.graph.edges[edge].from)
     }
 
     /// Returns the number of frames that hold both a node and its caller.
@@ -49,7 +49,7 @@ impl<'a> Tree<'a> {
 
     /// Whether the head of an edge may stand below its tail: it is an only callee, in the same frames.
     pub(super) fn may_stack(&self, edge: usize) -> bool {
-        let (tail, head) = (self.graph.arrows[edge].from, self.graph.arrows[edge].to);
+        let (tail, head) = (self.graph.edges[edge].from, self.graph.edges[edge].to);
         self.is_tree_edge(edge)
             && self.out_edges[tail].len() == 1
             && self.frames[tail] == self.frames[head]
@@ -57,12 +57,12 @@ impl<'a> Tree<'a> {
 
     /// Returns the size of the label of a node's tree edge, which stands above that node.
     pub(super) fn caption(&self, node: usize) -> Option<Size> {
-        self.graph.arrows[self.tree_edges[node]?].label
+        self.graph.edges[self.tree_edges[node]?].label
     }
 
     /// Returns the distance from the top of a node to the line on which its edges attach, in points.
     pub(super) fn anchor(&self, node: usize) -> f64 {
-        let sized = &self.graph.boxes[node];
+        let sized = &self.graph.nodes[node];
         sized.anchor.unwrap_or(sized.size.height / 2.0)
     }
 }

@@ -36,9 +36,9 @@ impl Draft<'_> {
     pub(super) fn place(tree: &IndentedTree<'_>, is_below: &[bool]) -> Placed {
         let rect = |size: Size| Rect { width: size.width, height: size.height, ..Rect::default() };
         let placed = Placed {
-            boxes: tree.graph.boxes.iter().map(|node| rect(node.size)).collect(),
+            nodes: tree.graph.nodes.iter().map(|node| rect(node.size)).collect(),
             clusters: vec![Rect::default(); tree.members.len()],
-            arrows: vec![PlacedEdge::default(); tree.graph.arrows.len()],
+            edges: vec![PlacedEdge::default(); tree.graph.edges.len()],
             size: Size::default(),
         };
         let trunks = vec![0.0; is_below.len()];
@@ -57,7 +57,7 @@ impl Draft<'_> {
         draft.placed.normalize();
 
         // The labels of the edges to the lanes come later, and need their room.
-        for (node, rect) in draft.placed.boxes.iter().enumerate() {
+        for (node, rect) in draft.placed.nodes.iter().enumerate() {
             draft.placed.size.width = draft.placed.size.width.max(rect.x + tree.extent(node));
         }
         draft.placed
@@ -77,7 +77,7 @@ impl Draft<'_> {
             // The first frame has room on the last part of the edge, so that siblings line up.
             let padding = PADDING * tree.entered_frames(node).saturating_sub(1) as f64;
             let x = start + padding;
-            self.placed.boxes[node].x = x;
+            self.placed.nodes[node].x = x;
             self.trunks[node] =
                 x + STUB + if self.is_below[node] { 0.0 } else { tree.column_width(node) };
 
@@ -99,7 +99,7 @@ impl Draft<'_> {
         let tree = self.tree;
         let Some(caller) = tree.caller(node) else { return 0.0 };
         if self.is_straight_below(node) {
-            return self.placed.boxes[caller].x;
+            return self.placed.nodes[caller].x;
         }
         self.trunks[caller] + BRANCH
     }
@@ -112,7 +112,7 @@ impl Draft<'_> {
     fn right_end(&self, node: usize) -> f64 {
         match self.tree.side_labels[node] {
             Some(_) => f64::INFINITY,
-            None => self.placed.boxes[node].x + self.tree.extent(node),
+            None => self.placed.nodes[node].x + self.tree.extent(node),
         }
     }
 
@@ -123,11 +123,11 @@ impl Draft<'_> {
             Some(caller) if caller + 1 == node && !self.is_below[caller] => self.line(caller),
             _ => self.highest_line(node),
         };
-        self.placed.boxes[node].y = line - tree.anchor(node);
-        let rect = self.placed.boxes[node];
+        self.placed.nodes[node].y = line - tree.anchor(node);
+        let rect = self.placed.nodes[node];
 
         if let Some((caller, edge)) = caller.zip(tree.edges[node]) {
-            self.placed.arrows[edge] = self.route(caller, node);
+            self.placed.edges[edge] = self.route(caller, node);
             self.skyline.add(rect.x.min(self.trunks[caller] - STUB / 2.0), rect.x, line);
         }
         let lowest = rect.bottom();
@@ -153,7 +153,7 @@ impl Draft<'_> {
 
     /// Returns the y at which the edges of a placed node attach.
     fn line(&self, node: usize) -> f64 {
-        self.placed.boxes[node].y + self.tree.anchor(node)
+        self.placed.nodes[node].y + self.tree.anchor(node)
     }
 
     /// Returns the highest line that has room for a node, and for the first callees beside it.
@@ -167,15 +167,15 @@ impl Draft<'_> {
         }
 
         if let Some(caller) = tree.caller(first).filter(|_| self.is_straight_below(first)) {
-            line = placed.boxes[caller].bottom() + CHAIN_GAP + tree.anchor(first);
+            line = placed.nodes[caller].bottom() + CHAIN_GAP + tree.anchor(first);
         }
 
         for node in first.. {
-            let rect = placed.boxes[node];
+            let rect = placed.nodes[node];
             let left = match tree.caller(node) {
                 None => rect.x,
                 Some(caller) if node == first => self.trunks[caller].min(rect.x),
-                Some(caller) => placed.boxes[caller].right(),
+                Some(caller) => placed.nodes[caller].right(),
             };
             let mut above = ROW_GAP + tree.ascent(node);
             line = line.max(skyline.bottom(left, self.right_end(node)) + above);
@@ -196,11 +196,11 @@ impl Draft<'_> {
 
     /// Routes the edge into a node, with its label above the last part or above a step.
     fn route(&self, caller: usize, node: usize) -> PlacedEdge {
-        let (from, trunk) = (self.placed.boxes[caller], self.trunks[caller]);
+        let (from, trunk) = (self.placed.nodes[caller], self.trunks[caller]);
         let start = Point { x: from.right(), y: self.line(caller) };
-        let end = Point { x: self.placed.boxes[node].x, y: self.line(node) };
+        let end = Point { x: self.placed.nodes[node].x, y: self.line(node) };
         let corner = Point { x: trunk, y: end.y };
-        let head = self.placed.boxes[node];
+        let head = self.placed.nodes[node];
 
         let points = if self.is_straight_below(node) {
             vec![Point { x: trunk, y: from.bottom() }, Point { x: trunk, y: head.y }]

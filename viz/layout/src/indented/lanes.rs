@@ -31,7 +31,7 @@ impl IndentedLanes {
     pub(super) fn new(graph: &SizedGraph, edges: &[usize], width: f64) -> IndentedLanes {
         let mut by_head = BTreeMap::new();
         for index in edges.iter().copied() {
-            let SizedEdge { from, to, .. } = graph.arrows[index];
+            let SizedEdge { from, to, .. } = graph.edges[index];
             let bundle =
                 by_head.entry(to).or_insert(Bundle { head: to, edges: Vec::new(), span: (to, to) });
             bundle.edges.push(index);
@@ -52,10 +52,10 @@ impl IndentedLanes {
 
     /// Adds their edges to a layout that has all others.
     pub(super) fn route(&self, tree: &IndentedTree<'_>, placed: &mut Placed) {
-        let (edges, bundles) = (&tree.graph.arrows, &self.bundles);
+        let (edges, bundles) = (&tree.graph.edges, &self.bundles);
 
         let mut sides: Vec<IndentedSide> = placed
-            .boxes
+            .nodes
             .iter()
             .map(|node| IndentedSide { node: *node, ends: 0, used: 0, label_x: node.right() })
             .collect();
@@ -65,7 +65,7 @@ impl IndentedLanes {
         }
 
         let mut obstacles = placed.clusters.clone();
-        for (node, rect) in placed.boxes.iter().enumerate() {
+        for (node, rect) in placed.nodes.iter().enumerate() {
             let caption = tree.ascent(node) - tree.anchor(node);
             let (y, height) = (rect.y - caption, rect.height + caption);
             obstacles.push(Rect { x: rect.x, y, width: tree.extent(node), height });
@@ -94,7 +94,7 @@ impl IndentedLanes {
                         height: size.height,
                     }
                 });
-                placed.arrows[*index] = PlacedEdge {
+                placed.edges[*index] = PlacedEdge {
                     points: vec![start, Point { x, ..start }, Point { x, ..end }, end],
                     label,
                 };

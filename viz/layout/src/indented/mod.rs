@@ -52,7 +52,7 @@ impl Layout for Indented {
         validate(graph)?;
         let mut graph = graph.clone();
         if self.is_inverted {
-            graph.arrows.iter_mut().for_each(|edge| std::mem::swap(&mut edge.from, &mut edge.to));
+            graph.edges.iter_mut().for_each(|edge| std::mem::swap(&mut edge.from, &mut edge.to));
         }
 
         let tree = IndentedTree::new(&graph);
@@ -61,7 +61,7 @@ impl Layout for Indented {
         lanes.route(&tree, &mut placed);
 
         if self.is_inverted {
-            placed.arrows.iter_mut().for_each(|edge| edge.points.reverse());
+            placed.edges.iter_mut().for_each(|edge| edge.points.reverse());
         }
         placed.normalize();
         Ok(placed)
@@ -70,7 +70,7 @@ impl Layout for Indented {
 
 /// Returns the height of a layout in points, plus a part of the width of its long edges.
 fn cost(placed: &Placed) -> f64 {
-    let ends = placed.arrows.iter().filter_map(|edge| edge.points.first().zip(edge.points.last()));
+    let ends = placed.edges.iter().filter_map(|edge| edge.points.first().zip(edge.points.last()));
     let excess = ends.map(|(start, end)| (end.x - start.x - STUB - BRANCH - ALIGNMENT).max(0.0));
     placed.size.height + EDGE_COST * excess.sum::<f64>()
 }
@@ -91,7 +91,7 @@ struct IndentedTree<'a> {
 
 impl<'a> IndentedTree<'a> {
     fn new(graph: &'a SizedGraph) -> IndentedTree<'a> {
-        let count = graph.boxes.len();
+        let count = graph.nodes.len();
         let mut tree = IndentedTree {
             graph,
             edges: vec![None; count],
@@ -104,7 +104,7 @@ impl<'a> IndentedTree<'a> {
             side_labels: vec![None; count],
         };
 
-        for (index, edge) in graph.arrows.iter().enumerate() {
+        for (index, edge) in graph.edges.iter().enumerate() {
             if edge.from >= edge.to || tree.edges[edge.to].is_some() || !edge.hints.constraint {
                 tree.further_edges.push(index);
                 *tree.side_labels[edge.from].get_or_insert(0.0) +=
@@ -123,7 +123,7 @@ impl<'a> IndentedTree<'a> {
 
     /// Returns the lowest layout within `width` that the greedy search finds.
     fn search(&self, width: f64) -> Placed {
-        let count = self.graph.boxes.len();
+        let count = self.graph.nodes.len();
         let mut callers = Vec::from_iter(0..count);
         callers.retain(|node| count <= MAX_SEARCHED && !self.callees[*node].is_empty());
 
@@ -140,7 +140,7 @@ impl<'a> IndentedTree<'a> {
 
     /// Moves the callees of each of `callers` beside it, if that fits and costs no more.
     fn move_beside(&self, callers: Vec<usize>, width: f64) -> Placed {
-        let mut is_below = vec![true; self.graph.boxes.len()];
+        let mut is_below = vec![true; self.graph.nodes.len()];
         let mut best = Draft::place(self, &is_below);
         let max_width = best.size.width.max(width);
 
@@ -157,7 +157,7 @@ impl<'a> IndentedTree<'a> {
     }
 
     fn caller(&self, node: usize) -> Option<usize> {
-        self.edges[node].map(|edge| self.graph.arrows[edge].from)
+        self.edges[node].map(|edge| self.graph.edges[edge].from)
     }
 
     fn outer_frame(&self, node: usize) -> Option<usize> {
@@ -176,12 +176,12 @@ impl<'a> IndentedTree<'a> {
     }
 
     fn label(&self, node: usize) -> Option<Size> {
-        self.graph.arrows[self.edges[node]?].label
+        self.graph.edges[self.edges[node]?].label
     }
 
     /// Returns the width of a node with the labels above and after it, in points.
     fn extent(&self, node: usize) -> f64 {
-        let own = self.graph.boxes[node].size.width + self.side_labels[node].unwrap_or(0.0);
+        let own = self.graph.nodes[node].size.width + self.side_labels[node].unwrap_or(0.0);
         let caption = self.label(node);
         caption.map_or(own, |label| own.max(label.width + CAPTION_INDENT))
     }
@@ -195,7 +195,7 @@ impl<'a> IndentedTree<'a> {
 
     /// Returns the distance from the top of a node to the line on which its edges attach, in points.
     fn anchor(&self, node: usize) -> f64 {
-        let sized = &self.graph.boxes[node];
+        let sized = &self.graph.nodes[node];
 
         sized.anchor.unwrap_or(sized.size.height / 2.0)
     }
@@ -218,7 +218,7 @@ impl<'a> IndentedTree<'a> {
         };
 
         let later = self.callees[caller].iter().filter(|sibling| **sibling > node);
-        let widths = later.map(|sibling| self.graph.boxes[*sibling].size.width);
+        let widths = later.map(|sibling| self.graph.nodes[*sibling].size.width);
         widths.filter(|width| *width <= own + ALIGNMENT).fold(own, f64::max)
     }
 }

@@ -54,9 +54,9 @@ impl Component {
     /// Returns the components of `graph`, ordered by first node. Clusters without nodes belong to
     /// none.
     pub(crate) fn split(graph: &SizedGraph, frame: &Frame) -> Vec<Component> {
-        let (nodes, clusters) = (graph.boxes.len(), graph.clusters.len());
+        let (nodes, clusters) = (graph.nodes.len(), graph.clusters.len());
         let mut sets = UnionFind::<usize>::new(nodes + clusters);
-        for (index, sized) in graph.boxes.iter().enumerate() {
+        for (index, sized) in graph.nodes.iter().enumerate() {
             if let Some(cluster) = sized.cluster {
                 sets.union(index, nodes + cluster);
             }
@@ -66,7 +66,7 @@ impl Component {
                 sets.union(nodes + index, nodes + parent);
             }
         }
-        for edge in &graph.arrows {
+        for edge in &graph.edges {
             sets.union(edge.from, edge.to);
         }
         // Nodes with a shared rank constraint must be in one component.
@@ -114,7 +114,7 @@ impl Component {
             });
         }
         let inner = |cluster: usize| local[nodes + cluster];
-        for (index, edge) in graph.arrows.iter().enumerate() {
+        for (index, edge) in graph.edges.iter().enumerate() {
             let Some(component) = component_of[sets.find(edge.from)] else { continue };
             let if_contains = |requested: Option<usize>, end: usize| {
                 requested.filter(|requested| graph.clusters_of(end).contains(requested)).map(inner)
@@ -201,7 +201,7 @@ impl Component {
 /// Returns whether each cluster contains a node, at any depth.
 fn non_empty_clusters(graph: &SizedGraph) -> Vec<bool> {
     let mut is_used = vec![false; graph.clusters.len()];
-    for sized in &graph.boxes {
+    for sized in &graph.nodes {
         let mut next = sized.cluster;
         while let Some(cluster) = next.filter(|cluster| !is_used[*cluster]) {
             is_used[cluster] = true;

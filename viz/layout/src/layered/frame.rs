@@ -98,7 +98,7 @@ impl Frame {
     pub(crate) fn new(graph: &SizedGraph) -> Frame {
         let direction = graph.hints.direction;
         let to_frame = |size: Size| to_frame_axes(direction, size.width, size.height);
-        let nodes = graph.boxes.iter().map(|sized| {
+        let nodes = graph.nodes.iter().map(|sized| {
             let (along, across) = to_frame(sized.size);
             let ports = sized.ports.iter().map(|port| {
                 let Rect { x, y, width, height } = port.area;
@@ -136,7 +136,7 @@ impl Frame {
                 .iter()
                 .map(|cluster| cluster_padding(direction, cluster.title))
                 .collect(),
-            labels: graph.arrows.iter().map(|edge| edge.label.map(to_frame)).collect(),
+            labels: graph.edges.iter().map(|edge| edge.label.map(to_frame)).collect(),
             previous: previous
                 .map(|at| at.map(|at| if is_vertical(direction) { at.x } else { at.y }))
                 .collect(),
@@ -169,10 +169,10 @@ impl Frame {
                 height: (near.y - far.y).abs(),
             }
         };
-        for position in placed.boxes.iter_mut().chain(&mut placed.clusters) {
+        for position in placed.nodes.iter_mut().chain(&mut placed.clusters) {
             *position = rect(position);
         }
-        for PlacedEdge { points, label } in &mut placed.arrows {
+        for PlacedEdge { points, label } in &mut placed.edges {
             points.iter_mut().for_each(|at| *at = point(*at));
             *label = label.as_ref().map(rect);
         }

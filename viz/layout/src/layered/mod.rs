@@ -40,7 +40,7 @@ pub(crate) fn place(graph: &SizedGraph) -> Placed {
             is_empty[parent] = false;
         }
     }
-    for cluster in graph.boxes.iter().filter_map(|sized| sized.cluster) {
+    for cluster in graph.nodes.iter().filter_map(|sized| sized.cluster) {
         is_empty[cluster] = false;
     }
     if !is_empty.contains(&true) {
@@ -49,10 +49,10 @@ pub(crate) fn place(graph: &SizedGraph) -> Placed {
     // Give each empty cluster a zero-size node, so that it gets a position.
     let mut filled = graph.clone();
     for cluster in (0..is_empty.len()).filter(|cluster| is_empty[*cluster]) {
-        filled.boxes.push(SizedNode { cluster: Some(cluster), ..SizedNode::default() });
+        filled.nodes.push(SizedNode { cluster: Some(cluster), ..SizedNode::default() });
     }
     let mut placed = place_filled(&filled);
-    placed.boxes.truncate(graph.boxes.len());
+    placed.nodes.truncate(graph.nodes.len());
     placed
 }
 
@@ -72,23 +72,23 @@ fn place_filled(graph: &SizedGraph) -> Placed {
     let offsets = pack::pack(&layouts, frame.aspect(graph.hints.aspect));
     let mut placed = Placed {
         size: Size::default(),
-        boxes: vec![Rect::default(); graph.boxes.len()],
+        nodes: vec![Rect::default(); graph.nodes.len()],
         clusters: vec![Rect::default(); graph.clusters.len()],
-        arrows: vec![PlacedEdge::default(); graph.arrows.len()],
+        edges: vec![PlacedEdge::default(); graph.edges.len()],
     };
     for ((component, layout), (dx, dy)) in components.iter().zip(layouts).zip(offsets) {
-        for (rect, origin) in layout.boxes.iter().zip(&component.global_indices) {
-            placed.boxes[*origin] = rect.moved(dx, dy);
+        for (rect, origin) in layout.nodes.iter().zip(&component.global_indices) {
+            placed.nodes[*origin] = rect.moved(dx, dy);
         }
         for (rect, cluster) in layout.clusters.iter().zip(&component.clusters) {
             placed.clusters[cluster.global_index] = rect.moved(dx, dy);
         }
-        for (mut edge, sized) in layout.arrows.into_iter().zip(&component.edges) {
+        for (mut edge, sized) in layout.edges.into_iter().zip(&component.edges) {
             for at in &mut edge.points {
                 *at = Point { x: at.x + dx, y: at.y + dy };
             }
             edge.label = edge.label.map(|rect| rect.moved(dx, dy));
-            placed.arrows[sized.global_index] = edge;
+            placed.edges[sized.global_index] = edge;
         }
     }
     frame.restore(&mut placed);

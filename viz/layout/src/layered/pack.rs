@@ -72,10 +72,10 @@ fn is_free(component: &Placed, area: &Rect) -> bool {
         width: area.width + 2.0 * GAP,
         height: area.height + 2.0 * GAP,
     };
-    let labels = component.arrows.iter().filter_map(|edge| edge.label.as_ref());
-    let mut lines = component.arrows.iter().flat_map(|edge| edge.points.windows(2));
+    let labels = component.edges.iter().filter_map(|edge| edge.label.as_ref());
+    let mut lines = component.edges.iter().flat_map(|edge| edge.points.windows(2));
     !component
-        .boxes
+        .nodes
         .iter()
         .chain(&component.clusters)
         .chain(labels)
@@ -131,7 +131,7 @@ mod tests {
     use crate::{Point, Rect};
 
     fn component(width: f64, height: f64, nodes: &[Rect]) -> Placed {
-        Placed { size: Size { width, height }, boxes: nodes.to_vec(), ..Placed::default() }
+        Placed { size: Size { width, height }, nodes: nodes.to_vec(), ..Placed::default() }
     }
 
     fn rect(x: f64, y: f64, width: f64, height: f64) -> Rect {
@@ -158,7 +158,7 @@ mod tests {
         let small = component(100.0, 50.0, &[]);
         let mut crossed = host();
         let points = vec![Point { x: 200.0, y: 30.0 }, Point { x: 890.0, y: 30.0 }];
-        crossed.arrows.push(PlacedEdge { points, label: None });
+        crossed.edges.push(PlacedEdge { points, label: None });
         assert_eq!(pack(&[crossed, small], None), [(0.0, 0.0), (0.0, 550.0)]);
     }
 

@@ -208,9 +208,9 @@ mod tests {
             ..SizedEdge::default()
         };
         let graph = SizedGraph {
-            boxes: clusters.iter().map(sized_node).collect(),
+            nodes: clusters.iter().map(sized_node).collect(),
             clusters: vec![SizedCluster::default(); count],
-            arrows: edges.iter().map(edge).collect(),
+            edges: edges.iter().map(edge).collect(),
             ..SizedGraph::default()
         };
         rank(&Component::split(&graph, &Frame::new(&graph))[0]).rank

@@ -95,7 +95,7 @@ impl<'a> ClusterTree<'a> {
         for rank in self.ranks[index].iter().map(|rank| &self.authored.ranks[*rank]) {
             let mut stmts =
                 vec![Stmt::Attribute(Attribute(name_id("rank"), syntax::id(raw(&rank.word))))];
-            stmts.extend(rank.boxes.iter().map(|id| member(id.index())));
+            stmts.extend(rank.nodes.iter().map(|id| member(id.index())));
             all.push(Stmt::Subgraph(Subgraph { id: anonymous(), stmts }));
         }
 

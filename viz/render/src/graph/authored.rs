@@ -237,7 +237,7 @@ pub struct AuthoredRank {
     /// Path of the cluster that declares it.
     pub owner: Vec<String>,
     /// The constrained nodes.
-    pub boxes: Vec<NodeId>,
+    pub nodes: Vec<NodeId>,
 }
 
 /// Authored graph-level attributes.

@@ -317,7 +317,7 @@ impl Flowchart {
     #[doc(hidden)]
     pub fn remap_ranks(&mut self, new_ids: &[Option<NodeId>]) {
         for rank in self.authored.iter_mut().flat_map(|authored| &mut authored.ranks) {
-            rank.boxes = rank.boxes.iter().filter_map(|id| new_ids[id.index()]).collect();
+            rank.nodes = rank.nodes.iter().filter_map(|id| new_ids[id.index()]).collect();
         }
     }
 }

@@ -32,7 +32,7 @@ pub(super) fn number(graph: &Flowchart, scene: &mut Scene, placed: &Placed) -> O
     let is_horizontal =
         matches!(scene.sized.hints.direction, Direction::LeftRight | Direction::RightLeft);
     let across = |id: NodeId| {
-        let center = placed.boxes[id.index()].center();
+        let center = placed.nodes[id.index()].center();
         if is_horizontal { center.y } else { center.x }
     };
     let mut is_numbered = false;

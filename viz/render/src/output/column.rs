@@ -47,7 +47,7 @@ pub(super) fn place_in_column(
         let mut chosen = None;
         for (edges, hints) in moves.iter().take(budget) {
             let mut candidate = sized.clone();
-            edges.iter().for_each(|edge| candidate.arrows[*edge].hints = *hints);
+            edges.iter().for_each(|edge| candidate.edges[*edge].hints = *hints);
 
             let placed = place(&candidate)?;
             let own = cost(graph, &candidate, &placed, limit);
@@ -74,24 +74,24 @@ fn place(sized: &SizedGraph) -> Result<Placed, LayoutError> {
 /// Returns how hard a layout is to read in a column that takes `limit` points.
 fn cost(graph: &Flowchart, sized: &SizedGraph, placed: &Placed, limit: f64) -> f64 {
     let Quality { crossings, length, .. } = quality(sized, placed);
-    let left = placed.boxes.iter().map(|node| node.x).fold(f64::INFINITY, f64::min);
-    let indent = placed.boxes.first().map_or(0.0, |root| root.x - left);
+    let left = placed.nodes.iter().map(|node| node.x).fold(f64::INFINITY, f64::min);
+    let indent = placed.nodes.first().map_or(0.0, |root| root.x - left);
     let backtrack =
-        |edge: &SizedEdge| (placed.boxes[edge.from].x - placed.boxes[edge.to].right()).max(0.0);
+        |edge: &SizedEdge| (placed.nodes[edge.from].x - placed.nodes[edge.to].right()).max(0.0);
     let backward = graph.edges().filter(|(_, from, to, edge)| {
         edge.kind == EdgeKind::Call
-            && placed.boxes[to.index()].right() < placed.boxes[from.index()].x
+            && placed.nodes[to.index()].right() < placed.nodes[from.index()].x
     });
 
     OVERFLOW_COST * (placed.size.width - limit).max(0.0)
         + HEIGHT_COST * placed.size.height
         + LENGTH_COST * length
         + INDENT_COST * indent
-        + BACKTRACK_COST * sized.arrows.iter().map(backtrack).sum::<f64>()
+        + BACKTRACK_COST * sized.edges.iter().map(backtrack).sum::<f64>()
         + DISORDER_COST * disorder(graph, sized, placed) as f64
         + CROSSING_COST * crossings as f64
         + BACKWARD_COST * backward.count() as f64
-        + DETOUR_COST * sized.arrows.iter().filter(|edge| is_detour(placed, edge)).count() as f64
+        + DETOUR_COST * sized.edges.iter().filter(|edge| is_detour(placed, edge)).count() as f64
 }
 
 /// Counts the pairs of numbered calls of one function whose later callee does not stand below the earlier.
@@ -99,21 +99,21 @@ fn disorder(graph: &Flowchart, sized: &SizedGraph, placed: &Placed) -> usize {
     let calls = &graph.annotations.numbered_calls;
     let pairs = calls.iter().flat_map(|one| calls.iter().map(move |other| (one, other)));
     let is_wrong = |((earlier, first), (later, second)): &(&(EdgeId, usize), &(EdgeId, usize))| {
-        let [earlier, later] = [earlier, later].map(|id| &sized.arrows[id.index()]);
+        let [earlier, later] = [earlier, later].map(|id| &sized.edges[id.index()]);
         first < second
             && earlier.from == later.from
-            && placed.boxes[later.to].y < placed.boxes[earlier.to].bottom()
+            && placed.nodes[later.to].y < placed.nodes[earlier.to].bottom()
     };
     pairs.filter(is_wrong).count()
 }
 
 /// Whether an edge joins two nodes of one rank with another between them. It then runs along their sides.
 fn is_detour(placed: &Placed, edge: &SizedEdge) -> bool {
-    let (from, to) = (&placed.boxes[edge.from], &placed.boxes[edge.to]);
+    let (from, to) = (&placed.nodes[edge.from], &placed.nodes[edge.to]);
     let shares_rank = |other: &Rect| other.x < from.right() && from.x < other.right();
     let is_between = |other: &Rect| other.y > from.y.min(to.y) && other.y < from.y.max(to.y);
 
-    shares_rank(to) && placed.boxes.iter().any(|other| shares_rank(other) && is_between(other))
+    shares_rank(to) && placed.nodes.iter().any(|other| shares_rank(other) && is_between(other))
 }
 
 /// Returns the sets of edges that may be relaxed together, each with its new hints.

@@ -71,7 +71,7 @@ impl Layout for Graphviz {
 
     fn place(&self, graph: &SizedGraph) -> Result<Placed, LayoutError> {
         validate(graph)?;
-        if graph.boxes.is_empty() {
+        if graph.nodes.is_empty() {
             return Ok(Placed::default());
         }
         let output = self.run(&write(graph, &reading_order(graph)))?;
@@ -101,13 +101,13 @@ fn write(graph: &SizedGraph, order: &ReadingOrder) -> String {
         syntax::edge_defaults(vec![("arrowhead", quoted("none"))]),
     ];
     stmts.extend(level_statements(graph, order, 0));
-    for (index, edge) in graph.arrows.iter().enumerate() {
+    for (index, edge) in graph.edges.iter().enumerate() {
         let mut attributes: Attributes = vec![("id", quoted(&format!("a{index}")))];
         if let Some(label) = edge.label {
             attributes.push(("label", spacer(label)));
         }
-        let tail = port(&graph.boxes[edge.from], edge.from_port);
-        let head = port(&graph.boxes[edge.to], edge.to_port);
+        let tail = port(&graph.nodes[edge.from], edge.from_port);
+        let head = port(&graph.nodes[edge.to], edge.to_port);
         stmts.push(syntax::edge(
             (&format!("b{}", edge.from), tail.as_deref()),
             (&format!("b{}", edge.to), head.as_deref()),
@@ -124,7 +124,7 @@ fn level_statements(
     level: usize,
 ) -> Vec<syntax::tree::Stmt> {
     let stmt = |child: &Child| match child {
-        Child::Node(index) => syntax::node(&format!("b{index}"), sized_node(&graph.boxes[*index])),
+        Child::Node(index) => syntax::node(&format!("b{index}"), sized_node(&graph.nodes[*index])),
         Child::Cluster(index) => {
             let title = graph.clusters[*index].title;
             let attributes = vec![
@@ -209,7 +209,7 @@ fn table(rows: &str) -> String {
 /// Parses coordinates; `None` if a node, cluster or edge has none.
 fn read(graph: &SizedGraph, output: &Value) -> Option<Placed> {
     let top = *numbers(output.get("bb")?.as_str()?)?.get(3)?;
-    let mut nodes = vec![None; graph.boxes.len()];
+    let mut nodes = vec![None; graph.nodes.len()];
     let mut clusters = vec![None; graph.clusters.len()];
     for object in list(output, "objects") {
         let name = object.get("name")?.as_str()?;
@@ -220,22 +220,22 @@ fn read(graph: &SizedGraph, output: &Value) -> Option<Placed> {
             *clusters.get_mut(index)? = Some(rect);
         } else if let Some(index) = index_after_prefix(name, "b") {
             let at = numbers(object.get("pos")?.as_str()?)?;
-            let Size { width, height } = graph.boxes.get(index)?.size;
+            let Size { width, height } = graph.nodes.get(index)?.size;
             let (x, y) = (at.first()? - width / 2.0, top - at.get(1)? - height / 2.0);
             *nodes.get_mut(index)? = Some(Rect { x, y, width, height });
         }
     }
-    let mut edges = vec![None; graph.arrows.len()];
+    let mut edges = vec![None; graph.edges.len()];
     for bound in list(output, "edges") {
         let index = index_after_prefix(bound.get("id")?.as_str()?, "a")?;
-        let size = graph.arrows.get(index)?.label;
+        let size = graph.edges.get(index)?.label;
         *edges.get_mut(index)? = Some(read_edge(bound, top, size)?);
     }
     Some(Placed {
         size: Size::default(),
-        boxes: nodes.into_iter().collect::<Option<_>>()?,
+        nodes: nodes.into_iter().collect::<Option<_>>()?,
         clusters: clusters.into_iter().collect::<Option<_>>()?,
-        arrows: edges.into_iter().collect::<Option<_>>()?,
+        edges: edges.into_iter().collect::<Option<_>>()?,
     })
 }
 
@@ -303,7 +303,7 @@ mod tests {
 
     #[test]
     fn a_missing_program_is_reported() {
-        let graph = SizedGraph { boxes: vec![SizedNode::default()], ..SizedGraph::default() };
+        let graph = SizedGraph { nodes: vec![SizedNode::default()], ..SizedGraph::default() };
         let error = Graphviz::with_program("no-such-dot").place(&graph).unwrap_err();
         assert!(matches!(error, LayoutError::DotNotInstalled), "{error}");
     }

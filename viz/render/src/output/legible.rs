@@ -119,7 +119,7 @@ pub(super) fn place_on_screen(
         *entries.entry(cluster(to)).or_default() += 1;
     }
     let is_main = graph.main_path();
-    for ((id, from, to, _), edge) in graph.edges().zip(&mut stepped.arrows) {
+    for ((id, from, to, _), edge) in graph.edges().zip(&mut stepped.edges) {
         let leaves_cluster = cluster(from).is_some() && cluster(from) != cluster(to);
         // Several such edges into one cluster would run over each other.
         let is_alone = is_main[id.index()] || entries.get(&cluster(to)) == Some(&1);

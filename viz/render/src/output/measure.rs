@@ -185,7 +185,7 @@ pub fn measure(graph: &Flowchart) -> Scene {
                 (sized, text)
             }
         };
-        scene.sized.boxes.push(SizedNode { cluster, ..sized });
+        scene.sized.nodes.push(SizedNode { cluster, ..sized });
         scene.nodes.push(text);
     }
 
@@ -221,7 +221,7 @@ pub fn measure(graph: &Flowchart) -> Scene {
         scene.end_labels.push(ends);
         let mut sized = sized_edge(graph, (from, to), edge, &lines);
         sized.hints = graph.emphasis.routing.get(&id).copied().unwrap_or(sized.hints);
-        scene.sized.arrows.push(sized);
+        scene.sized.edges.push(sized);
         authored_ends(&mut scene, &mut ports, (from, to), edge, &clusters);
         scene.edges.push(lines);
     }
@@ -302,11 +302,11 @@ fn authored_ends(
     let Some(authored) = &edge.authored else { return };
     let mut index = |end: NodeId, name: Option<&str>, side| {
         let cells = scene.nodes[end.index()].cells.as_ref()?;
-        ports[end.index()].index(&mut scene.sized.boxes[end.index()], cells, name, side)
+        ports[end.index()].index(&mut scene.sized.nodes[end.index()], cells, name, side)
     };
     let from_port = index(from, edge.from_port.as_deref(), authored.from_side);
     let to_port = index(to, edge.to_port.as_deref(), authored.to_side);
-    if let Some(sized) = scene.sized.arrows.last_mut() {
+    if let Some(sized) = scene.sized.edges.last_mut() {
         sized.from_port = from_port.or(sized.from_port);
         sized.to_port = to_port.or(sized.to_port);
         sized.hints = hints::for_edge(edge, clusters);

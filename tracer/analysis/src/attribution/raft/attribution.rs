@@ -7,7 +7,7 @@
 //! `unattributed`.
 //!
 //! A batched read waited for the quorum of its batch leader, so its acks come from that trace; see
-//! [`Facts::carrier`]. A write is a span `raft.write` or `async_write`, and `write.rs` lists its wait
+//! [`Facts::batch_leader`]. A write is a span `raft.write` or `async_write`, and `write.rs` lists its wait
 //! states.
 
 use std::ops::Range;
@@ -196,7 +196,7 @@ pub(super) fn attribute_attempt<'a, S: SpanSet>(
 
     if let Some(leader) = stages.batch_leader(assembly) {
         let first = assembly.traces().view(leader)?;
-        facts.carrier = Some((first.trace_id(), first.span_id()));
+        facts.batch_leader = Some((first.trace_id(), first.span_id()));
         let round = Stages::new(assembly, leader);
         facts.acks = acks(assembly, &round);
         facts.batch = 1 + round.joined_by.len();

@@ -175,7 +175,7 @@ pub struct Facts {
     /// The source of the last lease renewal.
     pub lease_renewed_by: Option<ArcStr>,
     /// The batch leader: the read whose ReadIndex round this one joined.
-    pub carrier: Option<(TraceId, SpanId)>,
+    pub batch_leader: Option<(TraceId, SpanId)>,
     /// Whether it was batched with an in-flight lease renewal.
     pub joined_renewal: bool,
     /// The number of recorded reads in its ReadIndex batch; zero if it needed no quorum.
@@ -185,7 +185,7 @@ pub struct Facts {
     /// The acks that the leader handled for it, earliest first.
     pub acks: Vec<Ack>,
     /// When the leader handled each ReadIndex request of the follower for this read.
-    pub questions_ns: Vec<u64>,
+    pub read_index_requests_ns: Vec<u64>,
     /// The leader that handled a follower's ReadIndex request or forwarded proposal.
     pub leader: Option<i64>,
     /// The read index.
@@ -300,12 +300,12 @@ impl Facts {
             lease: state.as_deref().map(lease_label),
             lease_remaining_ns: lease.and_then(|span| span.number(Key::LeaseRemaining)),
             lease_renewed_by: text(lease, Key::LeaseRenewedBy),
-            carrier: None,
+            batch_leader: None,
             joined_renewal: has_joined && !has_batch_leader && applied.is_some(),
             batch: 0,
             in_front: stages.apply_reads.and_then(|(_, span)| in_front(span)),
             acks: Vec::new(),
-            questions_ns: requests().map(V::start_ns).collect(),
+            read_index_requests_ns: requests().map(V::start_ns).collect(),
             leader: requests().find_map(|request| request.number(Key::Store)),
             read_index: applied
                 .or(stages.phase(Role::ApplyWait))
@@ -344,7 +344,7 @@ impl Facts {
 
     /// Whether its store rejected it for want of a leader, and no leader has a span of it.
     pub(crate) fn found_no_leader(&self) -> bool {
-        self.first_error() == Some("no_leader") && self.questions_ns.is_empty()
+        self.first_error() == Some("no_leader") && self.read_index_requests_ns.is_empty()
     }
 
     /// Whether the store responded to its first attempt with a result.

@@ -77,7 +77,7 @@ impl Attribution {
     /// has the acks of a round that began before it.
     pub(crate) fn own_round(&self) -> Option<(i64, u64)> {
         let facts = &self.facts;
-        if facts.acks.is_empty() || facts.carrier.is_some() || facts.joined_renewal {
+        if facts.acks.is_empty() || facts.batch_leader.is_some() || facts.joined_renewal {
             return None;
         }
         facts.leader.or(facts.store).zip(self.round_start_ns())
@@ -86,7 +86,7 @@ impl Attribution {
     /// Returns when the leader began the round of the last attempt, if that is known.
     pub(crate) fn round_start_ns(&self) -> Option<u64> {
         if self.has_unsplit_hop() {
-            return self.facts.questions_ns.last().copied();
+            return self.facts.read_index_requests_ns.last().copied();
         }
 
         // An earlier attempt has failed, or has not reached the leader.

@@ -17,7 +17,7 @@ impl SharedRounds {
     pub fn add(&mut self, facts: &Facts) {
         if facts.batch > 1 && !facts.is_write() {
             self.reads += 1;
-            self.first_reads += u64::from(facts.carrier.is_none());
+            self.first_reads += u64::from(facts.batch_leader.is_none());
         }
     }
 

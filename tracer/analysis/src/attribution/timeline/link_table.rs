@@ -107,7 +107,7 @@ impl LinkTable {
         let Some(link) = facts.store.zip(facts.leader) else { return };
         let Some(wait) = read.longest_interval(WaitState::NoAnswer) else { return };
 
-        if facts.questions_ns.first().is_some_and(|first_ns| *first_ns >= wait.end)
+        if facts.read_index_requests_ns.first().is_some_and(|first_ns| *first_ns >= wait.end)
             && let Some(steps) = self.steps.get_mut(&link)
         {
             steps.repeated.push((wait.end, wait.start));

@@ -71,7 +71,7 @@ pub(super) fn add_facts(facts: &Facts, holdup: Option<Holdup>, evidence: &mut Ve
     if let Some((trace, span)) = facts.in_front {
         evidence.push(format!("queued behind span {span} of trace {trace}"));
     }
-    if let Some((trace, span)) = facts.carrier {
+    if let Some((trace, span)) = facts.batch_leader {
         let reads = facts.batch;
         evidence.push(format!(
             "one of {reads} reads in a ReadIndex batch; batch leader: span {span} of trace {trace}"

@@ -188,7 +188,7 @@ fn link_cause(wait: &RaftWait<'_>, (from, to): LinkId, overdue: &Period) -> Expl
 
 /// Describes a follower's ReadIndex request or response that was lost or late.
 pub(super) fn late_read_index(wait: &RaftWait<'_>) -> Explanation {
-    let (facts, questions) = (&wait.request.facts, &wait.request.facts.questions_ns);
+    let (facts, questions) = (&wait.request.facts, &wait.request.facts.read_index_requests_ns);
     let leader_id = wait.timelines.leader_of(wait.request);
     let (follower, leader) = (store_or(facts.store, "a follower"), the_leader(facts.leader));
 

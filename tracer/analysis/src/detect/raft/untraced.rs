@@ -25,8 +25,9 @@ impl RaftWait<'_> {
         charges: &mut Charges,
     ) {
         let facts = &self.request.facts;
-        let follower =
-            facts.store.filter(|store| Some(*store) != leader && facts.questions_ns.is_empty());
+        let follower = facts
+            .store
+            .filter(|store| Some(*store) != leader && facts.read_index_requests_ns.is_empty());
 
         let links = &self.timelines.links;
         let distance_ns = leader.and_then(|leader| {

@@ -101,7 +101,7 @@ impl Sums {
             }
         }
         let engine = facts.engine.unwrap_or_default();
-        let flags = [facts.carrier.is_some(), engine.block_reads > 0, engine.tombstones > 0];
+        let flags = [facts.batch_leader.is_some(), engine.block_reads > 0, engine.tombstones > 0];
         for (count, is_set) in self.flags.iter_mut().zip(flags) {
             *count += usize::from(is_set);
         }

@@ -652,7 +652,7 @@ fn bytes_of(read: &Attribution) -> usize {
     let shares = read.shares.capacity() * size_of::<Share>();
     let facts = &read.facts;
     let lists = size_of_val(&facts.acks[..])
-        + size_of_val(&facts.questions_ns[..])
+        + size_of_val(&facts.read_index_requests_ns[..])
         + size_of_val(&facts.hop_stays[..]);
     size_of::<Pending>() + TEXTS + shares + lists
 }

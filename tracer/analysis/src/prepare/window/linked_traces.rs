@@ -142,7 +142,7 @@ impl LinkedTracePart<'_> {
     }
 
     /// Returns the links from a span to the leaders of the ReadIndex batches that it joined.
-    pub(crate) fn carriers(&self, at: usize) -> impl Iterator<Item = LinkView<'_>> {
+    pub(crate) fn batch_leaders(&self, at: usize) -> impl Iterator<Item = LinkView<'_>> {
         let links = self.view(at).into_iter().flat_map(CompactSpanView::links);
         links.filter(|link| link.kind == Some("batch"))
     }

@@ -402,7 +402,7 @@ fn explain(bar: &mut BuilderBar, read: &Attribution, share: &Share) {
     };
     match share.state {
         WaitState::Quorum => {
-            bar.links.extend(facts.carrier.map(|to| link(to, "batch")));
+            bar.links.extend(facts.batch_leader.map(|to| link(to, "batch")));
             if facts.batch > 1 {
                 let reads = i64::try_from(facts.batch).ok();
                 bar.attributes.extend(number("quorum.shared_by_reads", reads));

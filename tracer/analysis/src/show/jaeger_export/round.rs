@@ -94,8 +94,8 @@ pub(super) fn draw(
 
     // A round that the read joined began earlier. The recorded heartbeat may be a later repetition,
     // which shows neither when the first one left nor when it arrived. A lifeline marks that as inferred.
-    let has_joined =
-        (read.facts.carrier.is_some() || read.facts.joined_renewal) && !builder.is_for_lifelines();
+    let has_joined = (read.facts.batch_leader.is_some() || read.facts.joined_renewal)
+        && !builder.is_for_lifelines();
     let is_unknown = has_joined && (ack.at_ns > to.saturating_add(US) || ack.asked_ns > Some(from));
     let ack = &Ack { asked_ns: if is_unknown { None } else { ack.asked_ns }, ..**ack };
 

@@ -180,7 +180,7 @@ fn a_cfg_label_stands_once_and_above_its_own_node() {
 
     let scene = raftlens_render::internal::measure(&graph);
     let placed = INDENTED.place(&scene.sized).unwrap();
-    assert!(placed.arrows[0].label.unwrap().right() <= placed.boxes[2].x);
+    assert!(placed.edges[0].label.unwrap().right() <= placed.nodes[2].x);
 }
 
 #[test]

@@ -390,7 +390,7 @@ fn the_edges_of_a_fan_out_stay_apart_and_meet_their_nodes_at_a_right_angle_or_ge
         .placed;
 
     let mut tracks = Vec::new();
-    for edge in &placed.arrows {
+    for edge in &placed.edges {
         let [.., before, tip] = edge.points[..] else { panic!("no path") };
         assert!(
             before.x == tip.x || (tip.y - before.y).abs() < 2.0 * (tip.x - before.x).abs(),
@@ -401,7 +401,7 @@ fn the_edges_of_a_fan_out_stay_apart_and_meet_their_nodes_at_a_right_angle_or_ge
         tracks.extend(
             vertical.map(|pair| (pair[0].x, pair[0].y.min(pair[1].y), pair[0].y.max(pair[1].y))),
         );
-        assert!(placed.boxes.iter().all(|node| !node.overlaps(&edge.label.unwrap(), 0.0)));
+        assert!(placed.nodes.iter().all(|node| !node.overlaps(&edge.label.unwrap(), 0.0)));
     }
 
     assert!(!tracks.is_empty());
@@ -414,7 +414,7 @@ fn the_edges_of_a_fan_out_stay_apart_and_meet_their_nodes_at_a_right_angle_or_ge
     }
 
     // The numbers read from top to bottom.
-    assert!(placed.boxes[1..].is_sorted_by(|above, below| above.y < below.y));
+    assert!(placed.nodes[1..].is_sorted_by(|above, below| above.y < below.y));
 }
 
 #[test]

@@ -268,10 +268,10 @@ fn call_trees_keep_their_order_and_nothing_overlaps() {
         let sized = sized(&graph);
         let placed = INDENTED.place(&sized).unwrap();
         assert_eq!(layout_violations(&sized, &placed), Vec::<String>::new());
-        let tree = &sized.arrows[..sized.boxes.len() - 1];
+        let tree = &sized.edges[..sized.nodes.len() - 1];
         for (upper, lower) in tree.iter().flat_map(|a| tree.iter().map(move |b| (a, b))) {
             let are_siblings = upper.from == lower.from && upper.to < lower.to;
-            assert!(!are_siblings || placed.boxes[upper.to].bottom() < placed.boxes[lower.to].y);
+            assert!(!are_siblings || placed.nodes[upper.to].bottom() < placed.nodes[lower.to].y);
         }
         let dot =
             draw(&graph, &DrawOptions { format: Format::Dot, ..DrawOptions::default() }).unwrap();

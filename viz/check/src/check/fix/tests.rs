@@ -23,11 +23,11 @@ fn fixed(faults: &[Mismatch]) -> Fixed {
 
 fn no_call(from: &str, to: &str) -> Mismatch {
     let chart = Chart::parse(CHART).unwrap();
-    let name = |at: usize| chart.boxes[at].name.as_str();
+    let name = |at: usize| chart.nodes[at].name.as_str();
     let is_match = |edge: &raftlens_import::internal::ChartEdge| {
         name(edge.from) == from && name(edge.to) == to
     };
-    let of = chart.arrows.iter().position(is_match).unwrap();
+    let of = chart.edges.iter().position(is_match).unwrap();
     Mismatch::NoCall { of, from: from.to_owned(), to: to.to_owned() }
 }
 

@@ -143,7 +143,7 @@ impl Attributes for Sizes<'_> {
     }
 
     fn of_node(&self, _: &Chart, index: usize) -> String {
-        let node = &self.0.boxes[index];
+        let node = &self.0.nodes[index];
         let Size { width, height } = node.size;
         let mut authored = format!("width={:.4} height={:.4}", width / INCH, height / INCH);
         if !node.ports.is_empty() {
@@ -157,7 +157,7 @@ impl Attributes for Sizes<'_> {
     }
 
     fn label(&self, _: &Chart, index: usize) -> Option<String> {
-        self.0.arrows[index].label.map(blank)
+        self.0.edges[index].label.map(blank)
     }
 
     fn head(&self, node: &ChartNode) -> Option<&'static str> {

@@ -127,7 +127,7 @@ impl Chart {
     pub(crate) fn sized_from_dot(&self) -> SizedGraph {
         let read = FlowGraph::from_dot(dot::write(self).as_bytes(), &DotOptions::default());
         let graph = sized(&read.expect("a file that `dot` reads as well"));
-        let counts = (graph.boxes.len(), graph.clusters.len(), graph.arrows.len());
+        let counts = (graph.nodes.len(), graph.clusters.len(), graph.edges.len());
         let expected = (self.nodes.len(), self.clusters.len(), self.edges.len());
         assert_eq!(counts, expected, "{}: read as another chart", self.name);
         assert_eq!(graph.hints.direction, self.direction, "{}", self.name);

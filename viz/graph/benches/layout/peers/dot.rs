@@ -123,19 +123,19 @@ pub(crate) fn read(
             names[id] = Some(index);
         }
     }
-    let mut understood = SizedGraph { arrows: Vec::new(), ..graph.clone() };
+    let mut understood = SizedGraph { edges: Vec::new(), ..graph.clone() };
     let mut edges = Vec::new();
     for edge in list(&answer, "edges") {
         let end = |key: &str| *names.get(edge.get(key)?.as_u64()? as usize)?;
         let (from, to) = (end("tail")?, end("head")?);
-        understood.arrows.push(SizedEdge { from, to, ..SizedEdge::default() });
+        understood.edges.push(SizedEdge { from, to, ..SizedEdge::default() });
         edges.push(PlacedEdge { points: points(edge, top), label: None });
     }
     let placed = Placed {
         size: Size { width, height: top },
-        boxes: nodes.into_iter().collect::<Option<_>>()?,
+        nodes: nodes.into_iter().collect::<Option<_>>()?,
         clusters: clusters.into_iter().collect::<Option<_>>()?,
-        arrows: edges,
+        edges: edges,
     };
     Some((understood, placed))
 }

@@ -19,7 +19,7 @@ fn placed(graph: &FlowGraph) -> Placed {
 }
 
 fn column_count(placed: &Placed) -> usize {
-    let lefts = placed.boxes.iter().map(|rect| rect.x.round() as i64);
+    let lefts = placed.nodes.iter().map(|rect| rect.x.round() as i64);
     std::collections::BTreeSet::from_iter(lefts).len()
 }
 
@@ -64,7 +64,7 @@ fn shared_length(one: &[Point], other: &[Point]) -> usize {
 /// that a frame holds exactly its members.
 pub(super) fn check_columns(graph: &FlowGraph, seed: u64) {
     let placed = placed(graph);
-    let paths = Vec::from_iter(placed.arrows.iter().map(|edge| samples(&edge.flattened())));
+    let paths = Vec::from_iter(placed.edges.iter().map(|edge| samples(&edge.flattened())));
 
     let sized = sized(graph);
     let titles = placed.clusters.iter().zip(&sized.clusters).map(|(rect, frame)| Rect {
@@ -76,9 +76,9 @@ pub(super) fn check_columns(graph: &FlowGraph, seed: u64) {
     let titles = Vec::from_iter(titles);
 
     for (index, path) in paths.iter().enumerate() {
-        let others = placed.arrows.iter().enumerate().filter(|(other, _)| *other != index);
+        let others = placed.edges.iter().enumerate().filter(|(other, _)| *other != index);
         let labels = others.filter_map(|(_, edge)| edge.label.as_ref());
-        for rect in placed.boxes.iter().chain(&titles).chain(labels) {
+        for rect in placed.nodes.iter().chain(&titles).chain(labels) {
             assert!(
                 !path.iter().any(|it| holds(rect, it)),
                 "seed {seed}: edge {index} crosses {rect:?}"
@@ -93,8 +93,8 @@ pub(super) fn check_columns(graph: &FlowGraph, seed: u64) {
         }
     }
 
-    for (node, rect) in placed.boxes.iter().enumerate() {
-        for other in &placed.boxes[node + 1..] {
+    for (node, rect) in placed.nodes.iter().enumerate() {
+        for other in &placed.nodes[node + 1..] {
             assert!(!rect.overlaps(other, 0.0), "seed {seed}: node {node} overlaps another");
             assert!(rect.x != other.x || rect.width == other.width, "seed {seed}: node {node}");
         }
@@ -133,13 +133,13 @@ fn a_first_chart_has_five_columns_on_a_page_and_the_frame_of_a_service_only_its_
 
 #[test]
 fn a_caller_stands_at_the_middle_of_its_callees() {
-    let boxes = placed(&chart(&traces(
+    let nodes = placed(&chart(&traces(
         "get 0 90\n  open 0 10\n  read 20 30\n  parse 40 50\n  close 60 70",
     )))
-    .boxes;
+    .nodes;
 
-    assert_eq!(boxes[0].center().y, boxes[1].center().y.midpoint(boxes[4].center().y));
-    assert!(boxes[1..].windows(2).all(|two| two[0].x == two[1].x && two[0].y < two[1].y));
+    assert_eq!(nodes[0].center().y, nodes[1].center().y.midpoint(nodes[4].center().y));
+    assert!(nodes[1..].windows(2).all(|two| two[0].x == two[1].x && two[0].y < two[1].y));
 }
 
 /// Returns a chain of calls, with a sibling after each of those at the depths `forks`.
@@ -159,8 +159,8 @@ fn chain(length: usize, forks: &[usize]) -> String {
 fn an_only_callee_stands_below_its_caller_no_more_often_than_needed() {
     for (length, stacks) in [(5, 0), (6, 1), (8, 3)] {
         let placed = placed(&chart(&traces(&chain(length, &[]))));
-        let below = placed.boxes.windows(2).filter(|two| two[0].x == two[1].x).count();
-        assert_eq!((placed.boxes.len(), column_count(&placed), below), (length, 5, stacks));
+        let below = placed.nodes.windows(2).filter(|two| two[0].x == two[1].x).count();
+        assert_eq!((placed.nodes.len(), column_count(&placed), below), (length, 5, stacks));
     }
 }
 

@@ -83,7 +83,7 @@ fn an_indented_chart_fits_a_page_and_a_frame_holds_only_its_members_long_test() 
             let around = std::iter::successors(innermost[id.index()], |at| frames[*at].parent);
             let own = Vec::from_iter(around);
             for (at, area) in placed.clusters.iter().enumerate() {
-                let is_inside = area.overlaps(&placed.boxes[id.index()], 0.0);
+                let is_inside = area.overlaps(&placed.nodes[id.index()], 0.0);
                 assert_eq!(is_inside, own.contains(&at), "seed {seed}: {}", node.title);
             }
         }

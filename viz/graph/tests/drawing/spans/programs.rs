@@ -156,7 +156,7 @@ pub(crate) fn check_layout(graph: &FlowGraph, seed: u64) {
 
     // Drawing adds the shares to the labels.
     let mut sizes = sized(graph);
-    for (node, rect) in sizes.boxes.iter_mut().zip(&placed.boxes) {
+    for (node, rect) in sizes.nodes.iter_mut().zip(&placed.nodes) {
         node.size = Size { width: rect.width, height: rect.height };
     }
     assert_eq!(layout_violations(&sizes, &placed), [""; 0], "seed {seed}");
@@ -164,7 +164,7 @@ pub(crate) fn check_layout(graph: &FlowGraph, seed: u64) {
     let mut lowest = BTreeMap::new();
     let mut placed_nodes = BTreeSet::new();
     for (_, from, to, _) in graph.edges().filter(|(_, _, to, _)| placed_nodes.insert(*to)) {
-        let (caller, callee) = (placed.boxes[from.index()], placed.boxes[to.index()]);
+        let (caller, callee) = (placed.nodes[from.index()], placed.nodes[to.index()]);
         let previous = lowest.insert(from, callee.y).unwrap_or(f64::MIN);
         assert!(callee.y > previous && callee.x >= caller.x, "seed {seed}: {:?}", graph.node(to));
     }

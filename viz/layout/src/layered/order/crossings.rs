@@ -342,11 +342,11 @@ mod tests {
         }
         for index in 0..24 {
             let cluster = (index % 7 != 0).then_some(index / 4);
-            graph.boxes.push(SizedNode { cluster, ..SizedNode::default() });
+            graph.nodes.push(SizedNode { cluster, ..SizedNode::default() });
         }
         for index in 0..60 {
             let (from, to) = (index * 7 % 24, index * 11 % 24);
-            graph.arrows.push(SizedEdge { from, to, ..SizedEdge::default() });
+            graph.edges.push(SizedEdge { from, to, ..SizedEdge::default() });
         }
         graph
     }

@@ -52,9 +52,9 @@ mod tests {
         let node = SizedNode { cluster: Some(0), ..SizedNode::default() };
         let edge = |&(from, to): &(usize, usize)| SizedEdge { from, to, ..SizedEdge::default() };
         let graph = SizedGraph {
-            boxes: vec![node; nodes],
+            nodes: vec![node; nodes],
             clusters: vec![SizedCluster::default()],
-            arrows: edges.iter().map(edge).collect(),
+            edges: edges.iter().map(edge).collect(),
             ..SizedGraph::default()
         };
 

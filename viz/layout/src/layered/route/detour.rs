@@ -47,7 +47,7 @@ impl<'a> DetourRouter<'a> {
     pub(crate) fn new(scene: &'a RouteScene<'a>, placed: &Placed) -> Self {
         let mut router = DetourRouter {
             scene,
-            nodes: placed.boxes.clone(),
+            nodes: placed.nodes.clone(),
             clusters: placed.clusters.clone(),
             grid: Grid::default(),
         };
@@ -79,7 +79,7 @@ impl<'a> DetourRouter<'a> {
         let mut loops: HashMap<usize, usize> = HashMap::new();
         for index in unrouted {
             let edge = &self.scene.net.edges[*index];
-            placed.arrows[*index].points = if edge.from == edge.to {
+            placed.edges[*index].points = if edge.from == edge.to {
                 let count = loops.entry(edge.from).or_default();
                 *count += 1;
                 self.self_loop(*index, *count - 1)

@@ -49,7 +49,7 @@ pub(crate) fn route(scene: &RouteScene<'_>, splines: Splines) -> Placed {
     let mut placed = Placed::default();
     for (index, node) in component.nodes.iter().enumerate() {
         let top = across.items[index] - node.across / 2.0;
-        placed.boxes.push(rect(along.items[index], (top, top + node.across)));
+        placed.nodes.push(rect(along.items[index], (top, top + node.across)));
     }
     for (index, position) in along.clusters.iter().enumerate() {
         placed.clusters.push(rect(*position, across.clusters[index]));
@@ -59,7 +59,7 @@ pub(crate) fn route(scene: &RouteScene<'_>, splines: Splines) -> Placed {
     let mut is_own_cluster = vec![false; component.clusters.len()];
     let mut unrouted = Vec::new();
     let tracks = if splines == Splines::Orthogonal { scene.tracks() } else { Vec::new() };
-    placed.arrows = vec![PlacedEdge::default(); component.edges.len()];
+    placed.edges = vec![PlacedEdge::default(); component.edges.len()];
     for (index, edge) in component.edges.iter().enumerate() {
         for end in [edge.from, edge.to] {
             component
@@ -83,11 +83,11 @@ pub(crate) fn route(scene: &RouteScene<'_>, splines: Splines) -> Placed {
                         points.reverse();
                     }
                 }
-                placed.arrows[index].points = points;
+                placed.edges[index].points = points;
             }
             None => unrouted.push(index),
         }
-        placed.arrows[index].label = scene.label(index);
+        placed.edges[index].label = scene.label(index);
         for end in [edge.from, edge.to] {
             component
                 .ancestors(component.nodes[end].cluster)
@@ -95,7 +95,7 @@ pub(crate) fn route(scene: &RouteScene<'_>, splines: Splines) -> Placed {
         }
     }
     if splines == Splines::Straight {
-        for (edge, sized) in placed.arrows.iter_mut().zip(&component.edges) {
+        for (edge, sized) in placed.edges.iter_mut().zip(&component.edges) {
             if let (Some(first), Some(last), true) =
                 (edge.points.first(), edge.points.last(), sized.from != sized.to)
             {
@@ -114,11 +114,11 @@ pub(crate) fn route(scene: &RouteScene<'_>, splines: Splines) -> Placed {
             if !scene.is_cut(&positions, &cluster_members, index, &is_own_cluster)
                 && let Some(points) = scene.route_edge(&placed, &positions, index, &is_own_cluster)
             {
-                placed.arrows[index].points = points;
+                placed.edges[index].points = points;
             }
         }
     }
-    for (edge, sized) in placed.arrows.iter_mut().zip(&component.edges) {
+    for (edge, sized) in placed.edges.iter_mut().zip(&component.edges) {
         let clusters = [(sized.hints.to_cluster, true), (sized.hints.from_cluster, false)];
         for (cluster, at_head) in clusters {
             if let Some(cluster) = cluster.and_then(|cluster| placed.clusters.get(cluster)) {
@@ -182,7 +182,7 @@ impl RouteScene<'_> {
         let out = self.offsets[segment(first, &self.layers.segments_out)?][0];
         let into = self.offsets[segment(last, &self.layers.segments_in)?][1];
         let end = |item: u32, offset: f64, is_tail: bool| {
-            let rect = &placed.boxes[item as usize];
+            let rect = &placed.nodes[item as usize];
             let node = &self.net.nodes[item as usize];
             let inset = inset(node.outline, rect.width, rect.height, offset);
             let x = if is_tail { rect.right() - inset } else { rect.x + inset };

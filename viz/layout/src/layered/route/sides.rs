@@ -47,7 +47,7 @@ pub(crate) fn straighten(
             } else {
                 route.len().checked_sub(2).map(|index| &route[index])
             };
-            let middle = placed.boxes[item(scene, request, is_tail) as usize].center().y;
+            let middle = placed.nodes[item(scene, request, is_tail) as usize].center().y;
             let is_steep = far.is_some_and(|far| {
                 let off = (far.y - at.y) * (at.y - middle).signum();
                 off > MIN_SLOPE * (far.x - at.x).abs()
@@ -76,7 +76,7 @@ fn candidates(
 ) -> [Option<Point>; 2] {
     let RouteScene { net: component, layers, .. } = scene;
     let index = item(scene, request, is_tail);
-    let (rect, node) = (&placed.boxes[index as usize], &component.nodes[index as usize]);
+    let (rect, node) = (&placed.nodes[index as usize], &component.nodes[index as usize]);
     let last = route.len() - 1;
     let (end, next) = if is_tail { (route[0], route[1]) } else { (route[last], route[last - 1]) };
     let is_after = next.y > end.y;

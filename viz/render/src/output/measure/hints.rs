@@ -39,14 +39,14 @@ pub(super) fn for_graph(graph: &Flowchart) -> Hints {
             ..Hints::default()
         };
     };
-    let ranks = authored.ranks.iter().filter(|rank| !rank.boxes.is_empty());
+    let ranks = authored.ranks.iter().filter(|rank| !rank.nodes.is_empty());
     Hints {
         direction: authored.direction,
         splines: authored.splines,
         box_gap: authored.box_gap,
         rank_gap: authored.rank_gap,
         ranks: ranks
-            .map(|rank| (rank.kind, rank.boxes.iter().map(|id| id.index()).collect()))
+            .map(|rank| (rank.kind, rank.nodes.iter().map(|id| id.index()).collect()))
             .collect(),
         ..Hints::default()
     }
@@ -68,14 +68,14 @@ fn for_timeline(graph: &Flowchart) -> Hints {
 
 /// Keeps the events of a process in a straight line, and lets a message pass from side to side.
 pub(super) fn route_timeline(graph: &mut SizedGraph) {
-    for node in &mut graph.boxes {
+    for node in &mut graph.nodes {
         let area = Rect { x: 0.0, y: 0.0, width: node.size.width, height: node.size.height };
         node.ports =
             [Side::West, Side::East].map(|side| SizedPort { area, side: Some(side) }).into();
     }
 
-    for edge in &mut graph.arrows {
-        let [from, to] = [edge.from, edge.to].map(|end| graph.boxes[end].cluster);
+    for edge in &mut graph.edges {
+        let [from, to] = [edge.from, edge.to].map(|end| graph.nodes[end].cluster);
         if from != to {
             let exit = usize::from(from < to);
             (edge.from_port, edge.to_port) = (Some(exit), Some(1 - exit));

@@ -53,18 +53,13 @@ fn joined(parts: Vec<String>) -> Vec<Line> {
 }
 
 /// Places each label at the first free place along its line. One without any stays in the edge's tooltip.
-pub(super) fn place(
-    texts: &[Vec<Line>],
-    arrows: &mut [PlacedEdge],
-    boxes: &[Rect],
-    widths: &[f64],
-) {
-    let mut taken = boxes.to_vec();
-    for (arrow, width) in arrows.iter().zip(widths) {
+pub(super) fn place(texts: &[Vec<Line>], edges: &mut [PlacedEdge], nodes: &[Rect], widths: &[f64]) {
+    let mut taken = nodes.to_vec();
+    for (arrow, width) in edges.iter().zip(widths) {
         taken.extend(arrow.points.windows(2).map(|ends| covered(ends[0], ends[1], *width)));
     }
 
-    for ((lines, arrow), line_width) in texts.iter().zip(arrows).zip(widths) {
+    for ((lines, arrow), line_width) in texts.iter().zip(edges).zip(widths) {
         let width = lines.iter().map(|line| line.width).fold(0.0, f64::max);
         let size = Rect { x: 0.0, y: 0.0, width, height: SMALL_LINE * lines.len() as f64 };
         let is_free =

@@ -114,12 +114,12 @@ fn place_at(graph: &Flowchart, map: &RouteMap, pitch: Pitch) -> MapLayout {
         map.rows.iter().map(|row| Vec::from_iter(row.notes.iter().flat_map(note_lines))),
     );
     let labels = labels::texts(graph);
-    let (boxes, bottom) = place_nodes(graph, map, (&notes, &labels), pitch, headings_y + 8.0);
+    let (nodes, bottom) = place_nodes(graph, map, (&notes, &labels), pitch, headings_y + 8.0);
 
     let line_widths = routes::widths(graph);
-    let mut arrows = routes::find(graph, map, &boxes, pitch.node);
-    let clusters = place_bands(graph, &boxes);
-    labels::place(&labels, &mut arrows, &boxes, &line_widths);
+    let mut edges = routes::find(graph, map, &nodes, pitch.node);
+    let clusters = place_bands(graph, &nodes);
+    labels::place(&labels, &mut edges, &nodes, &line_widths);
 
     let total_y = bottom + 4.0 + pitch.node / 2.0;
     let legend = fitted(&graph.annotations.legend.join(" "), MEASUREMENT_SIZE, text_width, 4);
@@ -130,7 +130,7 @@ fn place_at(graph: &Flowchart, map: &RouteMap, pitch: Pitch) -> MapLayout {
         subtitle,
         columns,
         headings_y,
-        placed: Placed { size, boxes, clusters, arrows },
+        placed: Placed { size, nodes, clusters, edges },
         node_height: pitch.node,
         notes,
         line_widths,
@@ -195,7 +195,7 @@ fn place_nodes(
         label_heights[from.index()] = label_heights[from.index()].max(height);
     }
 
-    let (mut boxes, mut y) = (Vec::new(), top + BAND_PADDING);
+    let (mut nodes, mut y) = (Vec::new(), top + BAND_PADDING);
     for (index, row) in map.rows.iter().enumerate() {
         let [x, width] = match row.track {
             Track::Exit => EXIT,
@@ -203,7 +203,7 @@ fn place_nodes(
             Track::Side => SIDE,
         };
         let height = pitch.node + SMALL_LINE * detail_lines(row, width).len() as f64;
-        boxes.push(Rect { x, y, width, height });
+        nodes.push(Rect { x, y, width, height });
 
         let notes_height = SMALL_LINE * notes[index].len() as f64;
         let below_node = height + pitch.gap.max(label_heights[index]);
@@ -214,14 +214,14 @@ fn place_nodes(
             y += BAND_PADDING;
         }
     }
-    (boxes, y - pitch.gap)
+    (nodes, y - pitch.gap)
 }
 
 /// Returns the band behind the rows of each owner, in the order of the graph's clusters.
-fn place_bands(graph: &Flowchart, boxes: &[Rect]) -> Vec<Rect> {
+fn place_bands(graph: &Flowchart, nodes: &[Rect]) -> Vec<Rect> {
     let band = |path: &[String]| {
         let members = graph.nodes().filter(|(_, node)| node.owner.starts_with(path));
-        let rows = Vec::from_iter(members.map(|(id, _)| boxes[id.index()]));
+        let rows = Vec::from_iter(members.map(|(id, _)| nodes[id.index()]));
         let top = rows.first().map_or(0.0, |rect| rect.y) - BAND_PADDING;
         let bottom = rows.last().map_or(0.0, Rect::bottom) + BAND_PADDING;
         Rect { x: MARGIN, y: top, width: BAND_RIGHT - MARGIN, height: bottom - top }

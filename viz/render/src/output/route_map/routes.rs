@@ -87,7 +87,7 @@ pub(super) fn widths(graph: &Flowchart) -> Vec<f64> {
 pub(super) fn find(
     graph: &Flowchart,
     map: &RouteMap,
-    boxes: &[Rect],
+    nodes: &[Rect],
     node_height: f64,
 ) -> Vec<PlacedEdge> {
     let all = Vec::from_iter(
@@ -121,7 +121,7 @@ pub(super) fn find(
 
     let distance = LANE_DISTANCE.min((LANES[1] - LANES[0]) / (lanes.len().max(2) - 1) as f64);
     let track = |row: usize| map.rows[row].track;
-    let mut sides = vec![RightSide::default(); boxes.len()];
+    let mut sides = vec![RightSide::default(); nodes.len()];
     for (ends, route) in all.iter().zip(&routes) {
         let is_branch =
             |row: usize| matches!(route, OutputRoute::BySide) && track(row) == Track::Main;
@@ -140,7 +140,7 @@ pub(super) fn find(
             is_lane && sides[ends.from].branch_leaves && !sides[ends.from].any_enters;
         let ends_below = is_lane && sides[ends.to].branch_enters && !sides[ends.to].any_leaves;
 
-        let [from, to] = [boxes[ends.from], boxes[ends.to]];
+        let [from, to] = [nodes[ends.from], nodes[ends.to]];
         let port = |rect: Rect, is_low: bool| {
             rect.y + node_height / 2.0 + if is_low { PORT_OFFSET } else { -PORT_OFFSET }
         };

@@ -93,7 +93,7 @@ fn texts(
     layout: &MapLayout,
     id: NodeId,
 ) -> Vec<PlacedText> {
-    let (row, width) = (&map.rows[id.index()], layout.placed.boxes[id.index()].width);
+    let (row, width) = (&map.rows[id.index()], layout.placed.nodes[id.index()].width);
     let first = Point { x: PADDING, y: layout.node_height / 2.0 + BASELINE };
     let count = Line::new(&row.count, MEASUREMENT_SIZE);
     let mut texts = Vec::new();

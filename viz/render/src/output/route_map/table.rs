@@ -35,7 +35,7 @@ struct Table<'a> {
 impl Table<'_> {
     /// Returns the middle of the first line of a row.
     fn middle(&self, index: usize) -> f64 {
-        self.layout.placed.boxes[index].y + self.layout.node_height / 2.0
+        self.layout.placed.nodes[index].y + self.layout.node_height / 2.0
     }
 
     /// Leads the eye from each node with figures to those. A guide stops at a label.
@@ -47,9 +47,9 @@ impl Table<'_> {
             }
 
             let y = self.middle(index);
-            let labels = placed.arrows.iter().filter_map(|arrow| arrow.label);
+            let labels = placed.edges.iter().filter_map(|arrow| arrow.label);
             let in_the_way = labels.filter(|rect| (rect.y..=rect.bottom()).contains(&y));
-            let x = in_the_way.fold(placed.boxes[index].right(), |x, rect| x.max(rect.right()));
+            let x = in_the_way.fold(placed.nodes[index].right(), |x, rect| x.max(rect.right()));
 
             let from = Point { x: x + 4.0, y };
             group.shapes.push(Shape::Rule { from, to_x: COLUMNS_LEFT + 10.0, is_dotted: true });

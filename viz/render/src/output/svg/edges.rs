@@ -56,7 +56,7 @@ pub(super) fn write(
     }
 
     for (id, from, to, edge) in edges {
-        let points = &placed.arrows[id.index()].points;
+        let points = &placed.edges[id.index()].points;
         if edge.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
             continue;
         }
@@ -259,7 +259,7 @@ fn rounded_path(points: &[Point], shaft: &[Point]) -> String {
 
 /// Writes the labels, each on a background that matches the colour beneath it.
 pub(super) fn write_labels(out: &mut Markup, graph: &Flowchart, scene: &Scene, placed: &Placed) {
-    let mut occupied: Vec<Vec<Rect>> = placed.boxes.iter().map(|rect| vec![*rect]).collect();
+    let mut occupied: Vec<Vec<Rect>> = placed.nodes.iter().map(|rect| vec![*rect]).collect();
     let is_indented = graph.is_indented();
     let depths = match scene.frame_titles.is_empty() {
         true => scene.cluster_depths().into_iter().map(Some).collect(),
@@ -272,11 +272,11 @@ pub(super) fn write_labels(out: &mut Markup, graph: &Flowchart, scene: &Scene, p
         write_end_labels(
             out,
             (&scene.end_labels[id.index()], style::end_label_size(graph)),
-            &placed.arrows[id.index()].points,
+            &placed.edges[id.index()].points,
             [from, to],
             &mut occupied,
         );
-        let Some(rect) = &placed.arrows[id.index()].label else { continue };
+        let Some(rect) = &placed.edges[id.index()].label else { continue };
         let depth = depth_at(rect, placed, &depths);
         let (class, background) = match depth {
             Some(depth) => {

@@ -278,7 +278,7 @@ fn title_position(rect: &Rect, width: f64, placed: &Placed) -> (Point, bool) {
     let baseline = rect.y + CLUSTER_LINE;
     let (top, bottom) = (baseline - CLUSTER_SIZE, baseline + CLUSTER_SIZE / 3.0);
     let (first, last) = (rect.x + MARGIN, rect.x + rect.width - MARGIN - width);
-    let segments = placed.arrows.iter().flat_map(|edge| edge.points.windows(2));
+    let segments = placed.edges.iter().flat_map(|edge| edge.points.windows(2));
     let mut crossed: Vec<(f64, f64)> = segments
         .filter_map(|ends| x_range_between(ends[0], ends[1], (top, bottom)))
         .map(|(from, to)| (from - GAP, to + GAP))

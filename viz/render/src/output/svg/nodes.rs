@@ -120,7 +120,7 @@ pub(super) fn write(
             None => style.name.to_owned(),
         };
         out.element("desc", &[], &description);
-        let rect = &placed.boxes[index];
+        let rect = &placed.nodes[index];
         match &node.authored {
             Some(authored) => authored::write(out, rect, (authored, text), style),
             None => {
@@ -160,7 +160,7 @@ fn in_reading_order<'a>(
     }
 
     nodes.sort_by(|(one, _), (other, _)| {
-        let [one, other] = [one, other].map(|id| placed.boxes[id.index()]);
+        let [one, other] = [one, other].map(|id| placed.nodes[id.index()]);
         one.x.total_cmp(&other.x).then(one.y.total_cmp(&other.y))
     });
     nodes

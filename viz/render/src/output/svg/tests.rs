@@ -53,7 +53,7 @@ fn text_stays_inside_whatever_the_font() {
     let graph = graph();
     let scene = measure(&graph);
     let placed = Embedded.place(&scene.sized).unwrap();
-    for (text, rect) in scene.nodes.iter().zip(&placed.boxes) {
+    for (text, rect) in scene.nodes.iter().zip(&placed.nodes) {
         for line in text.title.iter().chain(&text.notes).chain(&text.fields) {
             assert!(line.max_width <= rect.width - measure::PAD_X, "{line:?} in {rect:?}");
             assert!(line.width <= line.max_width);
@@ -61,7 +61,7 @@ fn text_stays_inside_whatever_the_font() {
         let rows = measure::FIELD_ROW * text.fields.len() as f64;
         assert!(measure::header_height(text) + rows <= rect.height + 1e-9);
     }
-    for (lines, edge) in scene.edges.iter().zip(&placed.arrows) {
+    for (lines, edge) in scene.edges.iter().zip(&placed.edges) {
         let rect = edge.label.unwrap();
         assert!(lines.iter().all(|line| line.max_width <= rect.width), "{lines:?} in {rect:?}");
         assert!(measure::LABEL_LINE * lines.len() as f64 <= rect.height);

@@ -122,7 +122,7 @@ fn draw_lost(stores: &mut Stores<'_>) {
         return;
     }
 
-    let (ends, name) = match facts.questions_ns.first() {
+    let (ends, name) = match facts.read_index_requests_ns.first() {
         // The leader's span may be that of a later attempt.
         Some(_) if facts.mode.as_deref() == Some(RETRIED) => return,
         Some(asked_ns) if *asked_ns < wait.start.midpoint(wait.end) => {
@@ -151,7 +151,7 @@ fn draw_round_trip(stores: &mut Stores<'_>, bar: &StoreBar, order: AckOrder) {
     };
 
     let is_own = |ack: &&Ack| Some(ack.store) == bar.store && ack.at_ns == bar.time_ns.end;
-    let has_joined = facts.carrier.is_some() || facts.joined_renewal;
+    let has_joined = facts.batch_leader.is_some() || facts.joined_renewal;
     let [there, back] = transits(facts.acks.iter().find(is_own), &bar.time_ns, has_joined);
 
     let (emphasis, remark) = match order {

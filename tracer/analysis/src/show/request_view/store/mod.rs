@@ -46,7 +46,7 @@ impl Stores<'_> {
 
     /// Whether the leader's part of the request was recorded.
     fn has_spans_of_leader(&self) -> bool {
-        !self.read.facts.asked_leader() || !self.read.facts.questions_ns.is_empty()
+        !self.read.facts.asked_leader() || !self.read.facts.read_index_requests_ns.is_empty()
     }
 
     /// Returns the name of the message that asks a voter for its ack.

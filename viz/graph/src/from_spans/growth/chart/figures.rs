@@ -41,7 +41,7 @@ impl ChartBuilder<'_> {
     }
 
     fn times(&self, id: StepId) -> String {
-        let times = arrows(self.shown(id).iter().filter_map(|one| self.time(id, one)));
+        let times = edges(self.shown(id).iter().filter_map(|one| self.time(id, one)));
         if self.has_outermost_times(id) && !times.is_empty() {
             return format!("outermost {times}");
         }
@@ -58,7 +58,7 @@ impl ChartBuilder<'_> {
     /// Returns the count of a step, unless it runs once for each call of its caller.
     fn distinct_count(&self, id: StepId) -> Option<String> {
         let (step, shown) = (&self.steps.steps[id], self.shown(id));
-        let counts = arrows(shown.iter().map(|one| format!("{}×", units::count(one.calls))));
+        let counts = edges(shown.iter().map(|one| format!("{}×", units::count(one.calls))));
         let ([call], None) = (&step.callers[..], &step.group) else { return Some(counts) };
         let call = &self.steps.calls[*call];
 
@@ -92,8 +92,8 @@ impl ChartBuilder<'_> {
     /// Returns the line below the name of a step in DOT and Mermaid.
     pub(super) fn measurement(&self, id: StepId) -> Option<String> {
         let shown = self.shown(id);
-        let counts = arrows(shown.iter().map(|one| format!("{}×", units::count(one.calls))));
-        let times = arrows(shown.iter().filter_map(|one| self.time(id, one)));
+        let counts = edges(shown.iter().map(|one| format!("{}×", units::count(one.calls))));
+        let times = edges(shown.iter().filter_map(|one| self.time(id, one)));
         let is_once = shown.iter().all(|one| one.calls == 1);
         let kind = match self.steps.has_totals {
             true => "total",
@@ -215,7 +215,7 @@ pub(super) fn presence(before: &Figures, after: &Figures) -> Option<ChangeKind> 
 }
 
 /// Joins the figures of one or two runs. Equal ones stand once.
-fn arrows(figures: impl Iterator<Item = String>) -> String {
+fn edges(figures: impl Iterator<Item = String>) -> String {
     let mut figures = Vec::from_iter(figures);
     figures.dedup();
     figures.join(" → ")

@@ -44,14 +44,14 @@ pub(super) fn measure(graph: &Flowchart) -> Option<Scene> {
 
     let mut sized = SizedGraph { hints: hints::for_graph(graph), ..SizedGraph::default() };
     sized
-        .boxes
+        .nodes
         .extend(node_clusters.iter().map(|it| SizedNode { cluster: *it, ..Default::default() }));
     sized.clusters.extend(
         clusters.iter().map(|it| SizedCluster { parent: it.parent, title: Size::default() }),
     );
     for ((_, from, to, edge), label) in graph.edges().zip(&words.labels) {
         let label = (!label.is_empty()).then(Size::default);
-        sized.arrows.push(SizedEdge { label, ..sized_edge(graph, (from, to), edge, &[]) });
+        sized.edges.push(SizedEdge { label, ..sized_edge(graph, (from, to), edge, &[]) });
     }
 
     let (grid, widths) = choose_columns(graph, &words, &mut sized)?;
@@ -194,7 +194,7 @@ impl<'a> ColumnWords<'a> {
         let mut edges = Vec::new();
         let places = label_places(&sized, grid);
         for ((label, (column, indent)), edge) in
-            self.labels.iter().zip(places).zip(&mut sized.arrows)
+            self.labels.iter().zip(places).zip(&mut sized.edges)
         {
             let wrap = |text: &String| wrap_pinned(text, MEASUREMENT_SIZE, limits[column] - indent);
             let lines: Vec<Line> = label.iter().flat_map(wrap).collect();
@@ -226,8 +226,8 @@ impl<'a> ColumnWords<'a> {
         };
         for (node, (lines, column)) in lines.into_iter().zip(&grid.columns).enumerate() {
             let (sized, text) = lines.centered(widths[*column]);
-            scene.sized.boxes[node] =
-                SizedNode { cluster: scene.sized.boxes[node].cluster, ..sized };
+            scene.sized.nodes[node] =
+                SizedNode { cluster: scene.sized.nodes[node].cluster, ..sized };
             scene.nodes.push(text);
         }
         for (frame, title) in self.frames.iter().enumerate() {
@@ -242,10 +242,10 @@ impl<'a> ColumnWords<'a> {
 
 /// Returns, by edge, the column of its label and the width there that the text cannot have, in points.
 fn label_places(sized: &SizedGraph, grid: &ColumnGrid) -> Vec<(usize, f64)> {
-    let mut has_tree_edge = vec![false; sized.boxes.len()];
+    let mut has_tree_edge = vec![false; sized.nodes.len()];
 
     let mut places = Vec::new();
-    for edge in &sized.arrows {
+    for edge in &sized.edges {
         let is_tree_edge =
             edge.from < edge.to && !std::mem::replace(&mut has_tree_edge[edge.to], true);
         let (tail, head) = (grid.columns[edge.from], grid.columns[edge.to]);
