@@ -2,8 +2,8 @@
 
 use std::collections::HashSet;
 
-use raftlens_analysis::internal::show::Selection;
 use raftlens_tracer::model::{TraceId, TraceSet};
+use raftlens_views::internal::selection::Selection;
 
 /// Explains why the filters matched no trace.
 pub(crate) fn why_empty(selection: &Selection, traces: &TraceSet) -> String {

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
-use raftlens_analysis::internal::show::Incident;
 use raftlens_render::internal::{Previous, interactive};
+use raftlens_views::internal::incident::Incident;
 use raftlens_viz::sequence::{self, Sequence};
 use raftlens_viz::{Direction, DrawOptions, Engine, FlowGraph, Format, Heat, draw};
 

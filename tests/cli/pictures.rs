@@ -5,9 +5,6 @@ use std::collections::{BTreeSet, HashSet};
 use std::fs;
 use std::ops::Range;
 
-use raftlens_analysis::internal::show::{
-    ActivationKind, Incident, MarkKind, MessageKind, RequestView,
-};
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_test_support::svg::accented;
 use raftlens_test_support::{Sweep, synthetic_services};
@@ -15,6 +12,8 @@ use raftlens_tracer::analysis::{Analysis, Finding, Options, Place, Retain, analy
 use raftlens_tracer::model::{
     Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
+use raftlens_views::internal::incident::{Incident, MarkKind};
+use raftlens_views::internal::request_view::{ActivationKind, MessageKind, RequestView};
 use raftlens_viz::{call_flow, incident_timeline, sequence};
 use roxmltree::{Document, Node};
 

@@ -5,13 +5,13 @@ use std::ops::Range;
 use std::path::Path;
 
 use expect_test::expect;
-use raftlens_analysis::internal::show::{ActivationKind, Emphasis, RequestView};
 use raftlens_test_support::snapshot::lines_with;
 use raftlens_test_support::svg::accented;
 use raftlens_tracer::analysis::{Analysis, Options};
 use raftlens_tracer::model::{
     Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
+use raftlens_views::internal::request_view::{ActivationKind, Emphasis, RequestView};
 use raftlens_viz::sequence::{mermaid, svg};
 
 use crate::program;

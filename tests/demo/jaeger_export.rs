@@ -9,12 +9,12 @@ use std::process::{Command, Output};
 use std::sync::OnceLock;
 
 use expect_test::expect;
-use raftlens_analysis::internal::show::viewer;
 use raftlens_formats::internal::format;
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_test_support::snapshot::lines_with;
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{self, Span, TraceSet};
+use raftlens_views::internal::viewer;
 use serde_json::Value;
 
 use crate::program;

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use raftlens_analysis::internal::show::JaegerExport;
 use raftlens_store_sim::CallRecord;
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Place, Population, Retain, WaitState};
 use raftlens_tracer::model::TraceSet;
+use raftlens_views::internal::jaeger_export::JaegerExport;
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, draw};
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;

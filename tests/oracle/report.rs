@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
-use raftlens_analysis::internal::show::JaegerExport;
 use raftlens_core::ReadMode;
 use raftlens_model::internal::duration::parse_duration;
 use raftlens_store_sim::AskRead;
 use raftlens_tracer::analysis::{Analysis, Options, Retain};
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::{Status, TraceSet, Value};
+use raftlens_views::internal::jaeger_export::JaegerExport;
 use raftlens_viz::page::Page;
 
 use crate::run::{HARMED_NS, Issued, Truth, operations, record};

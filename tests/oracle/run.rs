@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use raftlens_analysis::internal::show::{Incident, JaegerExport};
 use raftlens_core::{ReadMode, Tracer};
 use raftlens_store_sim::script::play_with;
 use raftlens_store_sim::{
@@ -12,6 +11,8 @@ use raftlens_store_sim::{
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Population, Retain};
 use raftlens_tracer::model::{TraceId, TraceSet, Value};
 use raftlens_tracer::simulated::Recorder;
+use raftlens_views::internal::incident::Incident;
+use raftlens_views::internal::jaeger_export::JaegerExport;
 use tracing::level_filters::LevelFilter;
 
 use crate::scenario::Scenario;

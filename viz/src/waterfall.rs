@@ -7,10 +7,10 @@
 use std::ops::Range;
 
 use raftlens_analysis::internal::results::figures::{count, percent};
-use raftlens_analysis::internal::show::{RequestView, ViewRow};
 use raftlens_layout::internal::{Point, Rect};
 use raftlens_model::internal::duration::write_duration;
 use raftlens_render::internal::Anchor;
+use raftlens_views::internal::request_view::{RequestView, ViewRow};
 
 use crate::canvas::{
     FAILED, FAINT, FINDING, Font, GRID, GROUND, INK, MARGIN, OTHER, Paint, QUIET, SMALL, Svg, WAIT,

@@ -2,13 +2,14 @@
 
 use raftlens_analysis::internal::prepare::TraceIds;
 use raftlens_analysis::internal::results::figures;
-use raftlens_analysis::internal::show::viewer::{DisplayError, Fault};
-use raftlens_analysis::internal::show::{JaegerExport, viewer};
 use raftlens_formats::internal::format;
 use raftlens_formats::internal::format::{Detail, Loss, Losses};
 use raftlens_formats::internal::parents::Parents;
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::model::{TraceId, TraceSet};
+use raftlens_views::internal::jaeger_export::JaegerExport;
+use raftlens_views::internal::viewer;
+use raftlens_views::internal::viewer::{DisplayError, Fault};
 
 use crate::cmd::convert::shift::Shift;
 use crate::cmd::convert::target::Target;

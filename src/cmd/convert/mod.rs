@@ -16,8 +16,6 @@ use clap::Args;
 use raftlens_analysis::internal::attribution::is_store_span;
 use raftlens_analysis::internal::prepare::Origin;
 use raftlens_analysis::internal::results::figures;
-use raftlens_analysis::internal::show::viewer::{DisplayError, Fault};
-use raftlens_analysis::internal::show::{JaegerExport, Selection, Slow, typical_traces};
 use raftlens_formats::internal::format;
 use raftlens_formats::internal::format::Loss;
 use raftlens_formats::internal::format::enclosed::Embedding;
@@ -27,6 +25,9 @@ use raftlens_tracer::analysis::{Analysis, Options};
 use raftlens_tracer::format::{Format, Warning};
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
 use raftlens_tracer::redact::{self, Redaction};
+use raftlens_views::internal::jaeger_export::JaegerExport;
+use raftlens_views::internal::selection::{Selection, Slow, typical_traces};
+use raftlens_views::internal::viewer::{DisplayError, Fault};
 use serde_json::json;
 
 use crate::args::help;

@@ -7,10 +7,10 @@ use anyhow::{Result, bail};
 use raftlens_analysis::internal::analysis::Replayed;
 use raftlens_analysis::internal::attribution::{is_read, is_write};
 use raftlens_analysis::internal::prepare::{TraceIds, Wanted};
-use raftlens_analysis::internal::show::Selected;
 use raftlens_formats::internal::format::ChunkWriter;
 use raftlens_tracer::analysis::{Analysis, Retain};
 use raftlens_tracer::model::TraceSet;
+use raftlens_views::internal::selection::Selected;
 
 use crate::cmd::convert::converted::Converted;
 use crate::cmd::convert::shift::Shift;

@@ -2,10 +2,10 @@
 
 use raftlens_analysis::internal::results::figures::count;
 use raftlens_analysis::internal::results::wait_label;
-use raftlens_analysis::internal::show::JaegerExport;
 use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_render::internal::Markup;
 use raftlens_tracer::analysis::{Analysis, Population, Request};
+use raftlens_views::internal::jaeger_export::JaegerExport;
 
 use super::conditions::disk::FSYNC_DELAY;
 use super::faults::{self, Fault, Found};

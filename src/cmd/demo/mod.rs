@@ -22,10 +22,10 @@ use std::time::{Instant, SystemTime};
 use anyhow::{Context as _, Result};
 use clap::Args;
 use raftlens_analysis::internal::results::figures;
-use raftlens_analysis::internal::show::JaegerExport;
 use raftlens_core::engine::IS_ON_DISK;
 use raftlens_net::internal::live::OtlpSender;
 use raftlens_tracer::Destination;
+use raftlens_views::internal::jaeger_export::JaegerExport;
 
 use crate::args::help;
 use crate::cmd::demo::progress::Progress;

@@ -5,10 +5,11 @@ use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
-use raftlens_analysis::internal::show::{JaegerExport, Selection, Slow, typical_traces};
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::format;
 use raftlens_tracer::model::{TraceId, TraceSet};
+use raftlens_views::internal::jaeger_export::JaegerExport;
+use raftlens_views::internal::selection::{Selection, Slow, typical_traces};
 use raftlens_viz::Engine;
 use raftlens_viz::page::Page;
 use raftlens_viz::sequence::{self, Sequence};

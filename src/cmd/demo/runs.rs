@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, anyhow};
 use raftlens_analysis::internal::results::figures;
-use raftlens_analysis::internal::show::JaegerExport;
 use raftlens_tracer::analysis::{Analysis, Options, Retain};
 use raftlens_tracer::init;
 use raftlens_tracer::model::TraceSet;
+use raftlens_views::internal::jaeger_export::JaegerExport;
 use tokio::runtime::Builder;
 use tracing::level_filters::LevelFilter;
 

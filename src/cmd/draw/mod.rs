@@ -23,13 +23,13 @@ use anyhow::{Context as _, Result, ensure};
 use clap::Args;
 use raftlens_analysis::internal::prepare::{Wanted, defects};
 use raftlens_analysis::internal::results::figures;
-use raftlens_analysis::internal::show::Selection;
 use raftlens_graph::internal::CollapseOptions;
 use raftlens_import::internal::Chart;
 use raftlens_logs::readers::join;
 use raftlens_render::internal::{DEFAULT_MAX_NODES, Previous};
 use raftlens_tracer::analysis::{self, Analysis, Retain};
 use raftlens_tracer::model::{TraceId, TraceSet};
+use raftlens_views::internal::selection::Selection;
 use raftlens_viz::{CallFlowOptions, FlowGraph, Heat, Options, SpanSource};
 
 use self::request::Request;

@@ -2,9 +2,9 @@
 
 use anyhow::{Result, bail};
 use clap::ValueEnum;
-use raftlens_analysis::internal::show::RequestView;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_tracer::analysis::Analysis;
+use raftlens_views::internal::request_view::RequestView;
 
 use super::others::Choice;
 use crate::cmd::Usage;

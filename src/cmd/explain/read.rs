@@ -6,19 +6,20 @@ use std::collections::BTreeMap;
 use raftlens_analysis::internal::attribution::{
     Attribution, ProblemKind, ThreadActivity, critical_path, problems,
 };
-use raftlens_analysis::internal::results::figures::count;
+use raftlens_analysis::internal::results::figures::{count, time_range};
 use raftlens_analysis::internal::results::wait_label;
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::{Document, Table};
-use raftlens_analysis::internal::show::{
-    JaegerExport, add_statement_rows, short_id, time_range, waits,
-};
+use raftlens_analysis::internal::show::short_id;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_tracer::analysis::{
     Analysis, Confidence, Explanation, Population, Request, WaitState,
 };
 use raftlens_tracer::model::ArcStr;
+use raftlens_views::internal::jaeger_export::JaegerExport;
+use raftlens_views::internal::statement_rows::add_statement_rows;
+use raftlens_views::internal::waits;
 use serde_json::{Value, json};
 
 use super::{findings, request, tree};

@@ -8,10 +8,10 @@ use raftlens_analysis::internal::attribution::{
     CriticalPath, Problem, Step, StepKind, TimeTable, last_end_ns, problems, sum_of_rows,
 };
 use raftlens_analysis::internal::results::TimeRow;
-use raftlens_analysis::internal::results::figures::count;
+use raftlens_analysis::internal::results::figures::{count, time_range};
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::{Document, Table};
-use raftlens_analysis::internal::show::{caveats, short_id, time_range};
+use raftlens_analysis::internal::show::{caveats, short_id};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_model::internal::view::SpanView as _;

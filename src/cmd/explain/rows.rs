@@ -1,10 +1,9 @@
 //! The largest rows of a request's ledger, as a table.
 
 use raftlens_analysis::internal::results::TimeRow;
-use raftlens_analysis::internal::results::figures::{count, whole_percent};
+use raftlens_analysis::internal::results::figures::{count, percents, whole_percent};
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::Table;
-use raftlens_analysis::internal::show::percents;
 use raftlens_model::internal::duration::write_duration as duration;
 use unicode_width::UnicodeWidthStr as _;
 

@@ -3,11 +3,11 @@
 use raftlens_analysis::internal::attribution::CriticalPath;
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::Table;
-use raftlens_analysis::internal::show::{RequestView, TreeOptions, ViewRow};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_tracer::model::Span;
+use raftlens_views::internal::request_view::{RequestView, TreeOptions, ViewRow};
 use unicode_width::UnicodeWidthStr as _;
 
 use super::bar::bar;

@@ -3,8 +3,8 @@
 use raftlens_analysis::internal::attribution::Attribution;
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::Table;
-use raftlens_analysis::internal::show::waits::{Wait, waits};
 use raftlens_model::internal::duration::write_duration as duration;
+use raftlens_views::internal::waits::{Wait, waits};
 
 use super::bar::bar;
 

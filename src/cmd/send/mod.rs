@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, Result};
-use raftlens_analysis::internal::show::viewer;
 use raftlens_formats::internal::parents::Parents;
 use raftlens_model::internal::stored_verdicts;
 use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_net::internal::live::{OtlpSender, SendError};
 use raftlens_tracer::model::{self, Attribute, TraceSet, Value};
+use raftlens_views::internal::viewer;
 
 use crate::cmd::send::status::Status;
 use crate::output::note;

@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use raftlens_analysis::internal::analysis::Replayed;
 use raftlens_analysis::internal::prepare::{TraceIds, Wanted};
-use raftlens_analysis::internal::show::JaegerExport;
 use raftlens_store_sim::World;
 use raftlens_tracer::analysis::{Analysis, Class, Options, analyze};
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::TraceSet;
+use raftlens_views::internal::jaeger_export::JaegerExport;
 use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, FlowGraph, Heat};
 
 use super::script_diagram::{Shown, called, diagram};

@@ -7,10 +7,10 @@ use std::path::Path;
 use anyhow::{Context as _, Result};
 use raftlens_analysis::internal::prepare::SLOWEST_PER_GROUP;
 use raftlens_analysis::internal::results::figures;
-use raftlens_analysis::internal::show::Incident;
 use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::model::{TraceId, TraceSet};
+use raftlens_views::internal::incident::Incident;
 
 use super::picture::{self, Kind};
 use crate::output::picture::file_name;

@@ -3,10 +3,10 @@
 use std::process::ExitCode;
 
 use anyhow::{Result, bail};
-use raftlens_analysis::internal::show::IncidentList;
 use raftlens_analysis::internal::stats::WorseThan;
 use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_tracer::analysis::{Analysis, GapKind, Report};
+use raftlens_views::internal::incident::IncidentList;
 
 use crate::output::note;
 

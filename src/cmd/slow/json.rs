@@ -4,9 +4,9 @@ use raftlens_analysis::internal::analysis::{Breakdown, SlowGroup, SlowRequest};
 use raftlens_analysis::internal::attribution::WhatIfOutcome;
 use raftlens_analysis::internal::prepare::clocks::ClockPair;
 use raftlens_analysis::internal::results::figures::{Difference, Operation, StateTotal};
-use raftlens_analysis::internal::show::{IncidentList, Listed};
 use raftlens_model::sketch::Sketch;
 use raftlens_tracer::analysis::{Analysis, Budget, Finding, Request};
+use raftlens_views::internal::incident::{IncidentList, Listed};
 use serde_json::{Map, Value, json};
 
 /// The verdict on a normal request.

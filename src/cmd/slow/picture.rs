@@ -5,10 +5,10 @@ use std::path::Path;
 
 use anyhow::Result;
 use raftlens_analysis::internal::prepare::TraceIds;
-use raftlens_analysis::internal::show::Incident;
 use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_tracer::analysis::{Analysis, Finding, Pattern};
 use raftlens_tracer::model::TraceSet;
+use raftlens_views::internal::incident::Incident;
 use raftlens_viz::internal::read_budget_chart;
 use raftlens_viz::{CallFlow, CallFlowOptions, Heat};
 

@@ -204,7 +204,7 @@ impl<'a> Case<'a> {
         // In the Jaeger view, exactly the slow and failed reads and writes have a cause.
         let mut traces = TraceSet::default();
         self.arguments.iter().for_each(|input| traces.append(self.sandbox.read(input)));
-        let view = raftlens_analysis::internal::show::jaeger_export(&traces).traces;
+        let view = raftlens_views::internal::jaeger_export::jaeger_export(&traces).traces;
         let requests = view.spans.iter().filter(|span| !span.name.starts_with("cause: "));
         let with_cause: Vec<_> = requests.filter(|span| span.text("cause").is_some()).collect();
         assert!(with_cause.iter().all(|span| span.attribute("slow") == Some(&Attr::Bool(true))));

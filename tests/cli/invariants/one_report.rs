@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
 use proptest::sample::select;
-use raftlens_analysis::internal::show::jaeger_export;
 use raftlens_test_support::runner::config;
 use raftlens_test_support::workload::{MS, workloads};
 use raftlens_tracer::analysis::Cause;
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Attribute, TraceId, TraceSet, Value as Attr};
+use raftlens_views::internal::jaeger_export::jaeger_export;
 use serde_json::{Value, json};
 
 use crate::sandbox::Sandbox;

@@ -1,10 +1,10 @@
 //! Secrets of common forms reach nothing that is made for sharing, by the command or by the library.
 
-use raftlens_analysis::internal::show::jaeger_export;
 use raftlens_test_support::workload::{Fault, Workload, text};
 use raftlens_tracer::analysis::{Analysis, Options};
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::{Span, SpanId, Status, TraceId, TraceSet};
+use raftlens_views::internal::jaeger_export::jaeger_export;
 use raftlens_viz::FlowGraph;
 
 use crate::sandbox::Sandbox;

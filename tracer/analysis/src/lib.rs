@@ -25,12 +25,12 @@ mod analysis;
 mod attribution;
 #[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod detect;
-#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
-mod extensions;
 #[doc(hidden)]
 pub mod internal;
 #[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod prepare;
+mod registry;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod report;
 #[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod requests;

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use raftlens_analysis::internal::show::jaeger_export;
 use raftlens_record::model::TraceSet;
 use raftlens_record::{Destination, ExportError, InitError};
+use raftlens_views::internal::jaeger_export::jaeger_export;
 
 /// Where a recording goes when its cluster stops.
 #[derive(Debug)]

@@ -2,12 +2,12 @@
 
 use std::collections::HashSet;
 
-use raftlens_analysis::internal::show::{call_time_ns, plotted_part};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_render::internal::{Distribution, PlotKind, Sample, Series};
 use raftlens_tracer::analysis::{ComponentPart, Finding, Predicate, Test};
 use raftlens_tracer::model::{Attribute, TraceId, Value, find};
+use raftlens_views::internal::incident::{call_time_ns, plotted_part};
 
 /// Minimum number of calls for a plot; fewer have no distribution.
 const MIN_SAMPLES: usize = 10;

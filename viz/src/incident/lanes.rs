@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::ops::Range;
 
-use raftlens_analysis::internal::show::{Incident, Lane, Mark, MarkKind};
 use raftlens_layout::internal::{Point, Rect};
 use raftlens_model::internal::duration::write_duration;
 use raftlens_render::internal::{Anchor, Line, units};
+use raftlens_views::internal::incident::{Incident, Lane, Mark, MarkKind};
 
 use super::{COLUMN_ENDS, NAME, SMALL, TABLE_WIDTH, curves, draw_cells};
 use crate::canvas::{

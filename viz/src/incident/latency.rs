@@ -4,11 +4,12 @@ use std::collections::HashSet;
 use std::fmt::Write as _;
 
 use raftlens_analysis::internal::results::SignalPlot;
-use raftlens_analysis::internal::show::{Emphasis, Incident, Requests};
 use raftlens_layout::internal::Point;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_render::internal::{Anchor, number, units};
 use raftlens_tracer::model::TraceId;
+use raftlens_views::internal::incident::{Incident, Requests};
+use raftlens_views::internal::request_view::Emphasis;
 
 use super::curves::{self, Stroke};
 use super::{LATENCY_LABEL_WIDTH, SMALL, draw_cells, draw_plot_name};

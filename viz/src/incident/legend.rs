@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use raftlens_analysis::internal::show::{Emphasis, Incident, MarkKind};
 use raftlens_layout::internal::{Point, Rect};
+use raftlens_views::internal::incident::{Incident, MarkKind};
+use raftlens_views::internal::request_view::Emphasis;
 
 use super::lanes::{Style, draw_marks, unobserved};
 use super::{latency, overview};

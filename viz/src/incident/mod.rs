@@ -11,11 +11,11 @@ mod overview;
 
 use raftlens_analysis::internal::results::DateStyle;
 use raftlens_analysis::internal::results::figures::{time_of_day, time_of_day_ms};
-use raftlens_analysis::internal::show::Incident;
 use raftlens_layout::internal::{Point, Rect};
 use raftlens_render::internal::Anchor;
 use raftlens_tracer::analysis::{Analysis, Retain};
 use raftlens_tracer::model::TraceId;
+use raftlens_views::internal::incident::Incident;
 
 use crate::canvas::{EPISODE, FAILED, Font, GRID, INK, MARGIN, MEMBERS, PAINTS, SMALL, Svg, WIDTH};
 use crate::captions::TextBlock;

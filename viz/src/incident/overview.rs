@@ -3,9 +3,9 @@
 use std::ops::Range;
 
 use raftlens_analysis::internal::results::SignalPlot;
-use raftlens_analysis::internal::show::{Incident, Overview, OverviewPlot};
 use raftlens_layout::internal::{Point, Rect};
 use raftlens_render::internal::Anchor;
+use raftlens_views::internal::incident::{Incident, Overview, OverviewPlot};
 
 use super::curves::{self, Stroke};
 use super::latency::{self, Axis};

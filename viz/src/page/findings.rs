@@ -3,8 +3,8 @@
 use foldhash::HashSet;
 use raftlens_analysis::internal::analysis::Breakdown;
 use raftlens_analysis::internal::results::figures::RequestLimit;
-use raftlens_analysis::internal::show::summary;
 use raftlens_tracer::analysis::{Analysis, Finding, Pattern};
+use raftlens_views::internal::incident::summary;
 
 use super::document::{BaselineLatency, Culprit, PageFinding, Threshold};
 use super::overview::Rows;

@@ -1,7 +1,7 @@
 //! The incident timeline of a finding, with what a click on its dots and lanes selects.
 
-use raftlens_analysis::internal::show::{Incident, Lane};
 use raftlens_layout::internal::Rect;
+use raftlens_views::internal::incident::{Incident, Lane};
 
 use super::content::Content;
 use super::document::{IncidentLane, IncidentPicture};

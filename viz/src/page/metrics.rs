@@ -7,8 +7,8 @@
 use std::ops::Range;
 
 use raftlens_analysis::internal::results::SignalPlot;
-use raftlens_analysis::internal::show::{ChangeRow, IncidentList, Listed};
 use raftlens_tracer::analysis::{Analysis, Place, Unit};
+use raftlens_views::internal::incident::{ChangeRow, IncidentList, Listed};
 use serde::Serialize;
 
 /// The HTML of the page without data. When served, it fetches the data.

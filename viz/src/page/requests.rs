@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _, HashSet};
-use raftlens_analysis::internal::attribution::{RequestSteps, assemble};
-use raftlens_analysis::internal::show::NodeWork;
+use raftlens_analysis::internal::attribution::{NodeWork, RequestSteps, assemble};
 use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_tracer::analysis::{Analysis, Basis, Class};
 use raftlens_tracer::conventions::OWNER;

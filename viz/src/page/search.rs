@@ -1,9 +1,9 @@
 //! Inverted index from span and process values to requests, used by the page's filter.
 
 use foldhash::{HashMap, HashMapExt as _, HashSet, HashSetExt as _};
-use raftlens_analysis::internal::show::JaegerExport;
 use raftlens_tracer::analysis::Place;
 use raftlens_tracer::model::{ArcStr, Attribute, Span, Status, TraceSet, Value};
+use raftlens_views::internal::jaeger_export::JaegerExport;
 
 use super::content::Content;
 use super::document::{KeyIndex, Values};

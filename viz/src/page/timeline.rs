@@ -6,11 +6,12 @@
 //! spans are available alongside.
 
 use raftlens_analysis::internal::attribution::{RequestSteps, assemble};
-use raftlens_analysis::internal::show::{JaegerExport, RequestView};
 use raftlens_model::internal::assemble::{Assembly, HandOver};
 use raftlens_tracer::analysis::{Analysis, WaitState};
 use raftlens_tracer::conventions::LINK_KIND;
 use raftlens_tracer::model::{Link, Value};
+use raftlens_views::internal::jaeger_export::JaegerExport;
+use raftlens_views::internal::request_view::RequestView;
 
 use super::content::Content;
 use super::document::{Diagram, Timeline, Verdict, Waterfall};

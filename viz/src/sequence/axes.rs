@@ -5,7 +5,7 @@
 //! proportion to its time, or further if an arrow or a label needs the room. That is the longest
 //! path through a graph of minimum distances, and bisection finds the scale that fills the height.
 
-use raftlens_analysis::internal::show::{
+use raftlens_views::internal::request_view::{
     Activation, ActivationKind, Emphasis, Message, MessageKind, RequestView,
 };
 

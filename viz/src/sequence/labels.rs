@@ -4,9 +4,9 @@
 //! Shieber, 1995): the labels of the cause choose first, each from a list of positions in order of
 //! preference.
 
-use raftlens_analysis::internal::show::{Emphasis, Label};
 use raftlens_layout::internal::{Point, Rect};
 use raftlens_render::internal::{Anchor, Line};
+use raftlens_views::internal::request_view::{Emphasis, Label};
 
 use crate::canvas::{BOLD_FACTOR, SMALL, wrap_within};
 

@@ -5,9 +5,9 @@
 
 use std::ops::Range;
 
-use raftlens_analysis::internal::show::{Emphasis, Label, MessageKind, RequestView};
 use raftlens_model::internal::duration::write_duration;
 use raftlens_render::internal::printable;
+use raftlens_views::internal::request_view::{Emphasis, Label, MessageKind, RequestView};
 
 const INFERRED: &str = "(inferred)";
 /// Maximum length of a line of text, in characters.

@@ -29,6 +29,6 @@ mod strip;
 mod svg;
 
 pub use mermaid::mermaid;
-pub use raftlens_analysis::internal::show::RequestView as Sequence;
+pub use raftlens_views::internal::request_view::RequestView as Sequence;
 pub(crate) use strip::strip;
 pub use svg::svg;

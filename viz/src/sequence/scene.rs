@@ -2,11 +2,11 @@
 
 use std::cmp::Reverse;
 
-use raftlens_analysis::internal::show::{
-    Activation, ActivationKind, Emphasis, MessageKind, RequestView,
-};
 use raftlens_layout::internal::{Point, Rect};
 use raftlens_render::internal::{Anchor, Line};
+use raftlens_views::internal::request_view::{
+    Activation, ActivationKind, Emphasis, MessageKind, RequestView,
+};
 
 use super::axes::{AXIS_X, MIN_LABEL_WIDTH, TimeAxis, columns, prefers_left};
 use super::labels::{DETAIL_SIZE, Obstacles, Placed, Text, extent};
@@ -138,7 +138,7 @@ impl Scene {
     fn frame(
         &self,
         sequence: &RequestView,
-        repeated: &raftlens_analysis::internal::show::Loop,
+        repeated: &raftlens_views::internal::request_view::Loop,
     ) -> Option<[Rect; 2]> {
         let message = sequence.messages.get(repeated.first)?;
         let (first, last) = (self.arrows.get(repeated.first)?.0, self.arrows.get(repeated.last)?.0);
@@ -315,6 +315,6 @@ fn marks(sequence: &RequestView, axis: &TimeAxis<'_>) -> Vec<(u64, f64)> {
 }
 
 /// Returns the text in the frame of a loop.
-pub(super) fn loop_caption(repeated: &raftlens_analysis::internal::show::Loop) -> String {
+pub(super) fn loop_caption(repeated: &raftlens_views::internal::request_view::Loop) -> String {
     format!("loop: {}", repeated.text)
 }

@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 use std::ops::Range;
 
-use raftlens_analysis::internal::show::{Emphasis, Label, MessageKind, RequestView};
 use raftlens_layout::internal::{Point, Rect};
 use raftlens_model::internal::duration::write_duration;
 use raftlens_render::internal::Anchor;
+use raftlens_views::internal::request_view::{Emphasis, Label, MessageKind, RequestView};
 
 use super::svg::paint_of;
 use crate::canvas::{FAINT, FINDING, Font, GRID, GROUND, INK, Paint, QUIET, Svg, WAIT};

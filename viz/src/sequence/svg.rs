@@ -1,11 +1,11 @@
 //! Writes a sequence diagram as SVG, in a light and a dark theme and without scripts.
 
-use raftlens_analysis::internal::show::{
-    Activation, ActivationKind, Emphasis, Label, Message, MessageKind, RequestView,
-};
 use raftlens_layout::internal::{Point, Rect};
 use raftlens_model::internal::duration::write_duration;
 use raftlens_render::internal::{Anchor, Line};
+use raftlens_views::internal::request_view::{
+    Activation, ActivationKind, Emphasis, Label, Message, MessageKind, RequestView,
+};
 
 use super::axes::{AXIS_X, columns};
 use super::labels::{DETAIL_SIZE, LINE_HEIGHT, Placed};

@@ -9,12 +9,13 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use raftlens_analysis::internal::show::{jaeger_export, viewer};
 use raftlens_formats::internal::format;
 use raftlens_net::internal::live::{Api, Fetched, JaegerQuery, LiveError};
 use raftlens_net::internal::receiver::{Receiver, Settings};
 use raftlens_tracer::format::Format;
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
+use raftlens_views::internal::jaeger_export::jaeger_export;
+use raftlens_views::internal::viewer;
 
 use crate::program;
 use crate::spans::{assert_same, read};

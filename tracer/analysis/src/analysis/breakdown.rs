@@ -16,8 +16,8 @@ use crate::prepare::defects::Defect;
 use crate::prepare::window::open_traces::Overflow;
 use crate::results::budget::Population;
 use crate::results::cause::Cause;
-use crate::results::evidence::NodeName;
-use crate::results::logs::{Diagnosis, LogReport, Occurrence, ReadBranch};
+pub use crate::results::logs::NodeBreakdown;
+use crate::results::logs::{Diagnosis, LogReport};
 use crate::results::tables::{
     Difference, FailedCalls, LoggedWarning, NewError, Operation, RequestLimit, StateTotal,
 };
@@ -205,7 +205,7 @@ pub struct CauseSearch {
     /// The number of findings that were omitted because they restate those on Raft reads.
     pub explained_by_reads: u64,
     /// The number of compared requests with a slow Raft read or write that has a specific verdict.
-    pub(crate) with_judged_reads: u64,
+    pub with_judged_reads: u64,
     /// The slow thresholds, the operation with the most slow requests first.
     pub thresholds: Vec<RequestLimit>,
     /// The error messages that the baseline lacks, most frequent first.
@@ -218,21 +218,6 @@ pub struct CauseSearch {
     pub defects: Vec<Defect>,
     /// The findings in the flat form of the JSON field `reasons`.
     pub reasons: Vec<serde_json::Value>,
-}
-
-/// What logs and metrics say about nodes, whether or not it explains a request.
-#[derive(Debug, Default)]
-pub struct NodeBreakdown {
-    /// The nodes that have a log.
-    pub names: Vec<NodeName>,
-    /// The events that can delay requests, by node and kind.
-    pub occurrences: Vec<Occurrence>,
-    /// What their metrics measured, one line each.
-    pub measurements: Vec<String>,
-    /// The corrections of their clocks, one line each.
-    pub clock_notes: Vec<String>,
-    /// The reads on each branch of TiKV's read path.
-    pub read_branches: Vec<ReadBranch>,
 }
 
 /// A slow threshold for one kind of request, or for those on one store.

@@ -203,7 +203,8 @@ impl Analysis {
 
     /// Returns the reads and writes that a streamed input did not retain, by the index of their span.
     /// They have their waits, but no verdict.
-    pub(crate) fn unretained_requests(&self, assembly: &Assembly<'_>) -> BTreeMap<usize, Request> {
+    #[doc(hidden)]
+    pub fn unretained_requests(&self, assembly: &Assembly<'_>) -> BTreeMap<usize, Request> {
         let mut requests = BTreeMap::new();
         if !self.is_streamed() {
             return requests;

@@ -9,14 +9,15 @@ use raftlens_model::TraceSet;
 use raftlens_model::internal::profile::is_profile;
 use raftlens_model::internal::stored_verdicts::Verdicts;
 
+use crate::analysis::extensions;
 use crate::analysis::rounds::{Round, Rounds};
-use crate::extensions::{self, Slot};
 use crate::prepare::defects::{Defects, workers};
 use crate::prepare::modules::Modules;
 use crate::prepare::node_records::NodeRecordFilter;
 use crate::prepare::stored::Stored;
 use crate::prepare::window::linked_traces::Parts;
 use crate::prepare::window::open_traces::OpenTraces;
+use crate::registry::Slot;
 
 /// The size of a typical span of a profile, with four attributes, in bytes.
 const SLICE_BYTES: usize = 320;

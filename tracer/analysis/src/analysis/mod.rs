@@ -8,6 +8,7 @@ pub mod backend;
 pub mod breakdown;
 pub(crate) mod choice;
 mod excerpt;
+pub(crate) mod extensions;
 pub(crate) mod index;
 mod intake;
 pub(crate) mod missing_stages;
@@ -32,13 +33,13 @@ use crate::analysis::breakdown::Breakdown;
 use crate::analysis::index::Index;
 use crate::analysis::pipeline::Pipeline;
 use crate::attribution::timeline::history::History;
+use crate::detect::extensions::LogState;
 use crate::detect::totals::Totals;
-use crate::extensions::LogState;
 use crate::prepare::inputs::InputNote;
+use crate::report;
 use crate::results::logs::LogReport;
 use crate::results::report::Scope;
 use crate::stats::regression_gate::WorseThan;
-use crate::{extensions, report};
 
 pub use raftlens_model::WaitState;
 
@@ -47,7 +48,7 @@ pub use crate::prepare::inputs::{Input, InputError};
 pub use crate::prepare::mapping::SpanMapping;
 pub use crate::prepare::period::Moment;
 pub use crate::requests::explanation::Explanation;
-pub(crate) use crate::requests::explanation::Subject;
+pub use crate::requests::explanation::Subject;
 pub use crate::requests::request::{Class, Request};
 pub use crate::results::budget::{
     Budget, BudgetRow, LongestRequest, OperationLatency, Population, StepOperations,
@@ -133,7 +134,7 @@ impl Analysis {
     }
 
     fn new(mut totals: Totals, index: Option<Index>, options: &Options) -> Analysis {
-        let logs = extensions::logs().findings(&totals);
+        let logs = report::extensions::logs().findings(&totals);
         let (mut report, mut requests) = (Report::default(), Vec::new());
 
         if !options.is_baseline {

@@ -13,11 +13,11 @@ use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, TraceId, TraceSet};
 
 use crate::analysis::Analysis;
+use crate::analysis::extensions;
 use crate::attribution::critical_path::request_path;
 use crate::attribution::path_breakdown::repair::assemble;
 use crate::attribution::path_breakdown::rows::TimeTable;
 use crate::attribution::problems::failure;
-use crate::extensions;
 use crate::prepare::defects::{Defect, Defects};
 use crate::requests::request::{Class, Request};
 use crate::results::budget::Population;

@@ -38,12 +38,12 @@ use raftlens_formats::Threads;
 use raftlens_formats::internal::threads::Background;
 use raftlens_model::TraceSet;
 
+use crate::analysis::extensions;
 use crate::analysis::index::Index;
 use crate::analysis::intake::Intake;
 use crate::analysis::options::Options;
 use crate::analysis::rounds::Rounds;
 use crate::detect::totals::Totals;
-use crate::extensions;
 use crate::prepare::filter::Filter;
 use crate::prepare::inputs::InputError;
 use crate::prepare::inputs::batches::Inputs;

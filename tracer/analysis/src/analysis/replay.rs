@@ -111,7 +111,8 @@ impl Analysis {
     }
 
     /// Moves spans of a streamed input onto the corrected clocks.
-    pub(crate) fn correct_clocks(&self, traces: &mut TraceSet) {
+    #[doc(hidden)]
+    pub fn correct_clocks(&self, traces: &mut TraceSet) {
         if let Some(index) = &self.index {
             index.corrections.shift(traces);
         }

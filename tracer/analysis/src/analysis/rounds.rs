@@ -16,6 +16,7 @@ use raftlens_model::internal::view::recorded::Dropped;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::{ArcStr, Span, SpanKind, TraceId, TraceSet};
 
+use crate::analysis::extensions;
 use crate::analysis::index::Index;
 use crate::analysis::options::{Options, Retain};
 use crate::attribution::critical_path::last_end_ns;
@@ -30,7 +31,6 @@ use crate::detect::paths::walked::{WalkedRequest, walk};
 use crate::detect::raft::surroundings::SpanContext;
 use crate::detect::store::judge::{Pending, ReadJudge};
 use crate::detect::store::read_totals::ReadTotals;
-use crate::extensions::{self, Slot};
 use crate::prepare::attributes::{AttributeIds, Attributes, NewAttributes};
 use crate::prepare::clocks::{Clocks, Shifts};
 use crate::prepare::defects::{self, Repair};
@@ -38,6 +38,7 @@ use crate::prepare::processes::Processes;
 use crate::prepare::wanted::Wanted;
 use crate::prepare::window::compact_spans::{CompactSpanView, CompactSpans};
 use crate::prepare::window::linked_traces::{LinkedTracePart, Parts};
+use crate::registry::Slot;
 
 /// The number of parts of a round that justifies starting a thread.
 const PARTS_PER_THREAD: usize = 8;

@@ -6,10 +6,10 @@ use crate::analysis::breakdown::{
     Breakdown, CauseSearch, InputBreakdown, OwnLimit, RecordCounts, RequestBreakdown, SlowGroup,
     SlowRequest, StoreBreakdown, StoreThreshold,
 };
+use crate::detect::extensions::LogState;
 use crate::detect::paths::path_totals::PathTotals;
 use crate::detect::store::read_totals::{Group, JudgedRead, Limit, ReadTotals};
 use crate::detect::totals::Totals;
-use crate::extensions::LogState;
 use crate::requests::reasons::Reasons;
 use crate::results::cause::Cause;
 

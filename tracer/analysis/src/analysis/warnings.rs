@@ -5,9 +5,9 @@ use raftlens_model::conventions::is_of_log;
 use raftlens_model::internal::duration::write_duration as duration;
 
 use crate::analysis::Analysis;
+use crate::analysis::extensions;
 use crate::analysis::missing_stages::missing_stages;
 use crate::detect::totals::Totals;
-use crate::extensions;
 use crate::prepare::inputs::InputNote;
 use crate::results::budget::Population;
 use crate::results::figures::count;

@@ -3,10 +3,10 @@
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::{Key, SpanView};
 
+use crate::attribution::extensions::Spans;
 use crate::attribution::raft::attribution::{attribute, reads};
 use crate::attribution::raft::stages::Stages;
 use crate::attribution::timeline::Timelines;
-use crate::extensions::Spans;
 use crate::prepare::roles::Role;
 use crate::results::cause::Cause;
 use crate::results::gap::{Gap, GapKind};

@@ -161,7 +161,7 @@ pub fn whole_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Critic
 }
 
 /// Computes the critical path over the duration of `root`, and follows its inferred waits.
-pub(crate) fn awaited_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> CriticalPath {
+pub fn awaited_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> CriticalPath {
     PathBreakdown::from_path(assembly, critical_path(assembly, root), 0).path
 }
 

@@ -12,6 +12,7 @@
 pub(crate) mod awaited;
 pub mod capabilities;
 pub mod critical_path;
+pub(crate) mod extensions;
 pub mod one_way_tasks;
 pub mod path_breakdown;
 pub mod problems;

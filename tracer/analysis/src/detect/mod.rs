@@ -11,7 +11,7 @@
 //! `store/` also asks the detector for logs, and `paths/` that for services; see `plugins/`. No detector
 //! replaces the result of another: all findings go to the ranking of the next stage.
 
-pub mod causality;
+pub(crate) mod extensions;
 pub mod paths;
 pub mod raft;
 pub(crate) mod retention;

@@ -3,9 +3,9 @@
 use raftlens_model::TraceSet;
 use raftlens_model::redact::Redaction;
 
+use crate::detect::extensions;
 use crate::detect::paths::path_totals::PathTotals;
 use crate::detect::store::read_totals::ReadTotals;
-use crate::extensions;
 use crate::prepare::clocks::Clocks;
 use crate::prepare::window::open_traces::Overflow;
 use crate::stats::regression_gate::WorseThan;

@@ -8,7 +8,7 @@ use raftlens_model::read_stages::StageRole;
 
 /// The role of a span in a Raft store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) enum Role {
+pub enum Role {
     /// A whole read on the node that serves it.
     Read,
     /// One ReadIndex attempt, from the request to the confirmed index.

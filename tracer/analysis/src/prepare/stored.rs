@@ -23,33 +23,33 @@ use crate::results::place::Place;
 use crate::results::report::Report;
 
 /// The resource attribute that marks an export.
-pub(crate) const MARKER: &str = "raftlens.selection";
+pub const MARKER: &str = "raftlens.selection";
 /// The prefix of the span attributes below.
-pub(crate) const PREFIX: &str = "raftlens.stored.";
+pub const PREFIX: &str = "raftlens.stored.";
 /// On a read or write: `normal`, `slow` or `failed`, and its verdict unless it is normal.
-pub(crate) const CLASS: &str = "raftlens.stored.class";
-pub(crate) const CAUSE: &str = "raftlens.stored.cause";
-pub(crate) const AT_FAULT: &str = "raftlens.stored.at_fault";
-pub(crate) const SENTENCE: &str = "raftlens.stored.verdict";
-pub(crate) const EVIDENCE: &str = "raftlens.stored.evidence";
+pub const CLASS: &str = "raftlens.stored.class";
+pub const CAUSE: &str = "raftlens.stored.cause";
+pub const AT_FAULT: &str = "raftlens.stored.at_fault";
+pub const SENTENCE: &str = "raftlens.stored.verdict";
+pub const EVIDENCE: &str = "raftlens.stored.evidence";
 /// On a read or write whose cause is only the ordinary latency tail.
-pub(crate) const TAIL: &str = "raftlens.stored.tail";
+pub const TAIL: &str = "raftlens.stored.tail";
 /// On the first span of each trace: the indices of its findings, separated by commas.
-pub(crate) const FINDINGS: &str = "raftlens.stored.findings";
+pub const FINDINGS: &str = "raftlens.stored.findings";
 /// On that span, followed by an index: that finding as JSON, unless it is on a Raft store.
-pub(crate) const FINDING: &str = "raftlens.stored.finding_";
+pub const FINDING: &str = "raftlens.stored.finding_";
 /// On that span, if the trace has a slow request other than a read or write.
-pub(crate) const SLOW: &str = "raftlens.stored.slow";
+pub const SLOW: &str = "raftlens.stored.slow";
 /// On that span: the ID of the export, which says whose findings are meant when exports are merged.
-pub(crate) const SOURCE: &str = "raftlens.stored.source";
-pub(crate) const REPORT: &str = "raftlens.stored.report";
+pub const SOURCE: &str = "raftlens.stored.source";
+pub const REPORT: &str = "raftlens.stored.report";
 
 /// The value of [`REPORT`].
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct StoredReport {
+pub struct StoredReport {
     /// The number of exported traces.
-    pub(crate) traces: usize,
-    pub(crate) report: Report,
+    pub traces: usize,
+    pub report: Report,
 }
 
 /// What an export says about one of its traces.

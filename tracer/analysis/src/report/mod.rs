@@ -9,6 +9,7 @@
 pub mod catalog;
 mod causes;
 pub(crate) mod exports;
+pub(crate) mod extensions;
 mod rank;
 
 use std::cmp::Reverse;
@@ -18,7 +19,7 @@ use raftlens_model::TraceId;
 
 use crate::detect::store;
 use crate::detect::totals::Totals;
-use crate::extensions::{self, LoggedFindings};
+use crate::report::extensions::LoggedFindings;
 use crate::requests::explanation::Explanation;
 use crate::requests::request::{Class, Request};
 use crate::results::budget::Population;

@@ -9,27 +9,27 @@ pub(crate) const LEADER_TRANSFER: &str = "leader transfer";
 /// A fault, and what it led to before it harmed a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Chain {
-    pub(crate) fault: ChainLink,
+    pub fault: ChainLink,
     /// In the order in which they followed.
-    pub(crate) effects: Vec<ChainLink>,
+    pub effects: Vec<ChainLink>,
     /// The causes that the request itself showed, such as that of its error.
     pub(crate) symptoms: Vec<Cause>,
 }
 
 /// One recorded state in a chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ChainLink {
-    pub(crate) cause: Cause,
+pub struct ChainLink {
+    pub cause: Cause,
     /// Its words in the chain, such as `fsync of 600 ms on store 1`.
     pub(crate) text: String,
     /// Its name on the lifeline of its store, such as `fsync`.
-    pub(crate) name: &'static str,
-    pub(crate) store: i64,
-    pub(crate) period: Period,
+    pub name: &'static str,
+    pub store: i64,
+    pub period: Period,
 }
 
 impl Chain {
-    pub(crate) fn links(&self) -> impl Iterator<Item = &ChainLink> {
+    pub fn links(&self) -> impl Iterator<Item = &ChainLink> {
         std::iter::once(&self.fault).chain(&self.effects)
     }
 

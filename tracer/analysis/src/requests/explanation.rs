@@ -115,7 +115,8 @@ impl Explanation {
     }
 
     /// Returns the IDs of the stores that it names, those at fault first.
-    pub(crate) fn stores(&self) -> Vec<i64> {
+    #[doc(hidden)]
+    pub fn stores(&self) -> Vec<i64> {
         let ends = self.at_fault.iter().flat_map(Place::ends);
         let mut stores: Vec<i64> = ends.filter_map(Place::store_id).collect();
         if let Some(Subject::Store(store)) = self.subject {
@@ -125,7 +126,8 @@ impl Explanation {
     }
 
     /// Returns the recorded reason why a thread or a process held up the request.
-    pub(crate) fn holdup(&self) -> Option<Holdup> {
+    #[doc(hidden)]
+    pub fn holdup(&self) -> Option<Holdup> {
         self.subject.as_ref()?.holdup()
     }
 

@@ -29,7 +29,7 @@ pub enum Holdup {
 
 impl Holdup {
     /// Returns it in a few words, for span names.
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Holdup::ProcessPause => "process pause",
             Holdup::SharedStall => "stall of all stores",

@@ -46,7 +46,8 @@ pub struct Request {
     /// request without any is part of the ordinary latency tail.
     pub findings: Vec<usize>,
     /// Whether it reached the slow threshold, even if it failed.
-    pub(crate) reaches_threshold: bool,
+    #[doc(hidden)]
+    pub reaches_threshold: bool,
     pub(crate) explanation: Option<Box<Explanation>>,
     pub in_store: Option<Box<InStore>>,
 }
@@ -54,11 +55,11 @@ pub struct Request {
 /// What is known of a request of a store beyond its latency.
 #[derive(Clone, Debug)]
 pub struct InStore {
-    pub(crate) waits: Attribution,
+    pub waits: Attribution,
     /// The leaders of its region around its end, by the other traces.
     pub(crate) leaders: Option<Leaders>,
     /// Its quorum, if the leader recorded that.
-    pub(crate) quorum: Option<Quorum>,
+    pub quorum: Option<Quorum>,
     /// The leader at its start, by the logs.
     pub logged_leader: Option<ArcStr>,
 }
@@ -128,7 +129,8 @@ impl Request {
     }
 
     /// Returns the traces of the read whose quorum round it shared, and of the one queued ahead of it.
-    pub(crate) fn waited_with(&self) -> impl Iterator<Item = TraceId> {
+    #[doc(hidden)]
+    pub fn waited_with(&self) -> impl Iterator<Item = TraceId> {
         let others = self
             .waits()
             .into_iter()
@@ -136,11 +138,13 @@ impl Request {
         others.flatten().map(|(trace, _)| trace)
     }
 
-    pub(crate) fn leaders(&self) -> Option<Leaders> {
+    #[doc(hidden)]
+    pub fn leaders(&self) -> Option<Leaders> {
         self.in_store.as_ref()?.leaders
     }
 
-    pub(crate) fn quorum(&self) -> Option<&Quorum> {
+    #[doc(hidden)]
+    pub fn quorum(&self) -> Option<&Quorum> {
         self.in_store.as_ref()?.quorum.as_ref()
     }
 

@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde::Deserialize;
 
+use super::confidence::Confidence;
+
 /// A test that a claim must pass to be called a cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -49,7 +51,7 @@ pub struct Rejected {
 }
 
 impl Outcomes {
-    pub(crate) fn each(&self) -> [(CauseTest, &Outcome); 4] {
+    pub fn each(&self) -> [(CauseTest, &Outcome); 4] {
         [
             (CauseTest::Order, &self.order),
             (CauseTest::Size, &self.size),
@@ -86,5 +88,43 @@ impl fmt::Display for Outcomes {
 impl fmt::Display for Rejected {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} failed the {} test: {}", self.label, self.test, self.reason)
+    }
+}
+
+impl Outcome {
+    fn is_met(&self) -> bool {
+        matches!(self, Outcome::Passed | Outcome::NotNeeded)
+    }
+}
+
+impl Outcomes {
+    /// Returns the first test that failed, with the reason.
+    pub fn failure(&self) -> Option<(CauseTest, &str)> {
+        self.each().into_iter().find_map(|(test, outcome)| match outcome {
+            Outcome::Failed(reason) => Some((test, reason.as_str())),
+            _ => None,
+        })
+    }
+
+    /// Withdraws a pass, for a test that the claim's evidence cannot pass but only fail.
+    pub fn leave_unchecked(&mut self, test: CauseTest) {
+        let outcome = match test {
+            CauseTest::Order => &mut self.order,
+            CauseTest::Size => &mut self.size,
+            CauseTest::Place => &mut self.place,
+            CauseTest::Contrast => &mut self.contrast,
+        };
+        if outcome.is_met() {
+            *outcome = Outcome::Unchecked;
+        }
+    }
+
+    /// Returns the confidence of a claim that failed no test.
+    pub fn confidence(&self) -> Confidence {
+        match self.each().iter().filter(|(_, outcome)| !outcome.is_met()).count() {
+            0 => Confidence::Confirmed,
+            1 => Confidence::Likely,
+            _ => Confidence::Possible,
+        }
     }
 }

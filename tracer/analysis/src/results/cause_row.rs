@@ -115,12 +115,14 @@ impl Cause {
     }
 
     /// Whether it is a label that only the states of a traced store show, and that the tag `cause` lacks.
-    pub(crate) fn is_traced_outage(self) -> bool {
+    #[doc(hidden)]
+    pub fn is_traced_outage(self) -> bool {
         self.traced_advice().is_some()
     }
 
     /// Like [`name`](Self::name), with words of their own for such labels.
-    pub(crate) fn traced_name(self) -> &'static str {
+    #[doc(hidden)]
+    pub fn traced_name(self) -> &'static str {
         match self {
             Cause::Partition => "network partition",
             Cause::MemberDown => "store down",
@@ -144,7 +146,8 @@ impl Cause {
     }
 
     /// Returns one label for all those that a single fault can get.
-    pub(crate) fn fault_kind(self) -> Cause {
+    #[doc(hidden)]
+    pub fn fault_kind(self) -> Cause {
         match self {
             Cause::ApplyLagReplica => Cause::ApplyLagLeader,
             Cause::MemberDown => Cause::StoreUnreachable,

@@ -143,6 +143,11 @@ pub fn short_id(id: TraceId) -> String {
     }
 }
 
+/// Writes a figure of the baseline and of the input, as in `5.48 ms -> 112 ms`.
+pub fn compared(before: Option<String>, now: String) -> String {
+    format!("{} -> {now}", before.as_deref().unwrap_or("none"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

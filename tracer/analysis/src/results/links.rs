@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 use super::place::{Place, list_stores};
 
 /// The directed links between stores among some places.
-pub(crate) struct LinkSet(BTreeSet<(i64, i64)>);
+pub struct LinkSet(BTreeSet<(i64, i64)>);
 
 impl LinkSet {
-    pub(crate) fn new(places: &[Place]) -> LinkSet {
+    pub fn new(places: &[Place]) -> LinkSet {
         let ids = places.iter().filter_map(|place| match place.ends() {
             [from, to] => from.store_id().zip(to.store_id()),
             _ => None,
@@ -18,7 +18,7 @@ impl LinkSet {
         LinkSet(ids.collect())
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
@@ -58,7 +58,7 @@ impl LinkSet {
     }
 
     /// Describes them, as in `store 1 -> store 2` or `between store 1 and stores 2 and 3`.
-    pub(crate) fn describe(&self) -> String {
+    pub fn describe(&self) -> String {
         if let Some([senders, receivers]) = self.one_way_sides() {
             let (from, to) = (list_stores(&senders), list_stores(&receivers));
             return if self.0.len() == 1 {

@@ -259,3 +259,18 @@ pub struct ReadBranch {
     /// The reasons for which the local reader rejected reads, if they lead to this branch.
     pub reasons: Option<String>,
 }
+
+/// What logs and metrics say about nodes, whether or not it explains a request.
+#[derive(Debug, Default)]
+pub struct NodeBreakdown {
+    /// The nodes that have a log.
+    pub names: Vec<NodeName>,
+    /// The events that can delay requests, by node and kind.
+    pub occurrences: Vec<Occurrence>,
+    /// What their metrics measured, one line each.
+    pub measurements: Vec<String>,
+    /// The corrections of their clocks, one line each.
+    pub clock_notes: Vec<String>,
+    /// The reads on each branch of TiKV's read path.
+    pub read_branches: Vec<ReadBranch>,
+}

@@ -10,7 +10,7 @@ const FEWEST_PARTS: usize = 4;
 pub const MOST_PARTS: usize = 7;
 
 /// Returns the components of several budgets, with the excess time of those of one name added up.
-pub(crate) fn joined_rows(budgets: &[&Budget]) -> Vec<BudgetRow> {
+pub fn joined_rows(budgets: &[&Budget]) -> Vec<BudgetRow> {
     let mut rows: Vec<BudgetRow> = Vec::new();
     for row in budgets.iter().flat_map(|budget| &budget.rows) {
         match rows.iter_mut().find(|known| known.name == row.name) {

@@ -50,7 +50,8 @@ impl Place {
         }
     }
 
-    pub(crate) fn store_id(&self) -> Option<i64> {
+    #[doc(hidden)]
+    pub fn store_id(&self) -> Option<i64> {
         match self {
             Place::Store(id) => Some(*id),
             _ => None,
@@ -122,7 +123,7 @@ impl From<PlaceJson> for Place {
 }
 
 /// Lists stores, as in `store 1` or `stores 3, 4 and 5`.
-pub(crate) fn list_stores(stores: &[i64]) -> String {
+pub fn list_stores(stores: &[i64]) -> String {
     /// Maximum number of stores that are named: the largest usual Raft group.
     const MAX_NAMED: usize = 7;
 

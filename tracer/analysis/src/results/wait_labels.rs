@@ -46,7 +46,7 @@ pub fn mode_label(mode: &str) -> String {
 }
 
 /// Returns in words why the local reader rejected a read.
-pub(crate) fn reject_label(reason: &str) -> String {
+pub fn reject_label(reason: &str) -> String {
     match reason {
         "lease_expire" => "lease expired".to_owned(),
         "read_quorum" => "quorum read requested".to_owned(),

@@ -12,10 +12,10 @@ const MAX_ERRORS: usize = 64;
 
 /// Some of many requests, and the latencies of all.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct RequestsByOutcome {
-    pub(crate) succeeded: Peaks,
+pub struct RequestsByOutcome {
+    pub succeeded: Peaks,
     /// By the name of the error. The empty name has the errors without one, and those beyond the limit.
-    pub(crate) failed: BTreeMap<String, Peaks>,
+    pub failed: BTreeMap<String, Peaks>,
 }
 
 impl Default for RequestsByOutcome {
@@ -26,13 +26,13 @@ impl Default for RequestsByOutcome {
 
 impl RequestsByOutcome {
     /// Adds a request; `error` is `None` if it succeeded.
-    pub(crate) fn add(&mut self, period: &Period, trace: TraceId, error: Option<&str>) {
+    pub fn add(&mut self, period: &Period, trace: TraceId, error: Option<&str>) {
         let Some(error) = error else { return self.succeeded.add(period, trace) };
         self.failed_with(error).add(period, trace);
         self.limit_errors();
     }
 
-    pub(crate) fn merge(&mut self, other: &RequestsByOutcome) {
+    pub fn merge(&mut self, other: &RequestsByOutcome) {
         self.succeeded.merge(&other.succeeded);
         for (error, peaks) in &other.failed {
             self.failed_with(error).merge(peaks);
@@ -41,7 +41,7 @@ impl RequestsByOutcome {
     }
 
     /// Returns the requests that `is_first` accepts, and the others.
-    pub(crate) fn partition(&self, is_first: impl Fn(&Peak) -> bool) -> [RequestsByOutcome; 2] {
+    pub fn partition(&self, is_first: impl Fn(&Peak) -> bool) -> [RequestsByOutcome; 2] {
         let succeeded = self.succeeded.partition(&is_first);
         let mut parts =
             succeeded.map(|succeeded| RequestsByOutcome { succeeded, failed: BTreeMap::new() });
@@ -56,11 +56,11 @@ impl RequestsByOutcome {
         parts
     }
 
-    pub(crate) fn count(&self) -> u64 {
+    pub fn count(&self) -> u64 {
         self.failed.values().chain([&self.succeeded]).map(|peaks| peaks.lengths.count()).sum()
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.succeeded.lengths.count() == 0 && self.failed.is_empty()
     }
 

@@ -20,14 +20,14 @@ const ROWS_PER_OCTAVE: f64 = 4.0;
 
 /// An interval that was kept. Sorts by length.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Peak {
-    pub(crate) length_ns: u64,
+pub struct Peak {
+    pub length_ns: u64,
     pub(crate) start_ns: u64,
-    pub(crate) trace_id: TraceId,
+    pub trace_id: TraceId,
 }
 
 impl Peak {
-    pub(crate) fn period(&self) -> Period {
+    pub fn period(&self) -> Period {
         self.start_ns..self.start_ns + self.length_ns
     }
 }
@@ -41,29 +41,29 @@ struct Cell {
 
 /// Some of many intervals, and the lengths of all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Peaks {
+pub struct Peaks {
     /// By column and row.
     cells: BTreeMap<(u64, u32), Cell>,
     /// The binary logarithm of the width of a column, in nanoseconds.
     width_bits: u32,
     /// Whether the grid has rows by length, so that short intervals stay below the long ones.
     has_rows: bool,
-    pub(crate) lengths: Sketch,
+    pub lengths: Sketch,
 }
 
 impl Peaks {
     /// Returns an empty scatter plot.
-    pub(crate) fn scatter() -> Peaks {
+    pub fn scatter() -> Peaks {
         Peaks { has_rows: true, ..Peaks::default() }
     }
 
-    pub(crate) fn add(&mut self, period: &Period, trace_id: TraceId) {
+    pub fn add(&mut self, period: &Period, trace_id: TraceId) {
         self.lengths.add(length(period));
         let peak = Peak { length_ns: length(period), start_ns: period.start, trace_id };
         self.keep(Cell { peak, count: 1 });
     }
 
-    pub(crate) fn merge(&mut self, other: &Peaks) {
+    pub fn merge(&mut self, other: &Peaks) {
         self.lengths.merge(&other.lengths);
         other.cells.values().for_each(|cell| self.keep(*cell));
     }
@@ -81,7 +81,7 @@ impl Peaks {
     }
 
     /// Iterates over the kept intervals, column by column.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &Peak> {
+    pub fn iter(&self) -> impl Iterator<Item = &Peak> {
         self.cells.values().map(|cell| &cell.peak)
     }
 

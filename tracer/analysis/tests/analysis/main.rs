@@ -1,4 +1,4 @@
-//! Trace assembly, clock correction, critical paths, causes, and traces prepared for viewers.
+//! Trace assembly, clock correction, critical paths and causes.
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
 mod analyzed;
@@ -7,12 +7,10 @@ mod clocks;
 mod critical_path;
 mod explaining;
 mod explaining_streams;
-mod jaeger_export;
 mod own_store;
 mod path_totals;
 mod retention;
 mod threads;
-mod viewer;
 
 /// The allocator of the CLI. With that of glibc, allocation takes an eighth of the time of these tests.
 #[global_allocator]

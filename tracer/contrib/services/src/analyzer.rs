@@ -4,8 +4,7 @@
 use std::ops::Range;
 
 use raftlens_analysis::internal::attribution::{PathBreakdown, late_start_ns};
-use raftlens_analysis::internal::detect::OperationName;
-use raftlens_analysis::internal::extensions::Search;
+use raftlens_analysis::internal::detect::{OperationName, Search};
 use raftlens_analysis::internal::prepare::{AttributeIds, Attributes, TraceIds, Wanted};
 use raftlens_analysis::internal::requests::Reasons;
 use raftlens_analysis::internal::tuning::TUNING;

@@ -4,16 +4,20 @@ use std::any::Any;
 use std::mem;
 use std::ops::Range;
 
+use raftlens_analysis::internal::analysis::{Explained, RequestAt, ServiceExplanation};
 use raftlens_analysis::internal::attribution::PathBreakdown;
-use raftlens_analysis::internal::detect::{OperationName, PathTotals};
-use raftlens_analysis::internal::extensions::{
-    Explained, Registration, RequestAt, Search, ServiceDetector, ServiceExtension,
+use raftlens_analysis::internal::detect::{
+    OperationName, PathTotals, Search, ServiceDetection, ServiceDetector,
 };
 use raftlens_analysis::internal::prepare::{
     AttributeIds, Attributes, LinkedTracePart, TraceIds, Wanted,
 };
+use raftlens_analysis::internal::report::ServiceReporting;
 use raftlens_analysis::internal::requests::Reasons;
 use raftlens_analysis::internal::results::{Comparison, FindingLabel};
+use raftlens_analysis::internal::show::document::Document;
+use raftlens_analysis::internal::show::{ServiceText, Text};
+use raftlens_analysis::{Budget, Finding};
 use raftlens_formats::Threads;
 use raftlens_model::TraceSet;
 use raftlens_model::internal::assemble::Assembly;
@@ -25,6 +29,7 @@ use super::one_run::remove_unpaired;
 use super::render::advice;
 use super::select::slow::Thresholds;
 use super::single::{self, findings_of_slowest};
+use super::text::RequestsText;
 
 /// The diagnosis of one input: its collector until the stream ends, and then its analyzer.
 #[derive(Debug, Default)]
@@ -37,13 +42,9 @@ pub(crate) struct Services {
 /// The rules for services.
 struct Rules;
 
-inventory::submit!(Registration::Services(&Rules));
+inventory::submit!(&Rules as &dyn ServiceDetection);
 
-impl ServiceExtension for Rules {
-    fn catalog(&self) -> &'static str {
-        include_str!("catalog.toml")
-    }
-
+impl ServiceDetection for Rules {
     fn start(&self, threshold_ns: Option<u64>, threads: &Threads) -> Box<dyn ServiceDetector> {
         Box::new(Services {
             collector: Collector::new(threads),
@@ -70,7 +71,23 @@ impl ServiceExtension for Rules {
 
         profile.inspect(|whole| remove_unpaired(whole, paths.reasons_mut()));
     }
+}
 
+inventory::submit!(&Rules as &dyn ServiceReporting);
+
+impl ServiceReporting for Rules {
+    fn catalog(&self) -> &'static str {
+        include_str!("catalog.toml")
+    }
+
+    fn usual_advice(&self, label: FindingLabel) -> Option<&'static str> {
+        advice::for_label(label)
+    }
+}
+
+inventory::submit!(&Rules as &dyn ServiceExplanation);
+
+impl ServiceExplanation for Rules {
     fn explain(&self, assembly: &Assembly<'_>, root: usize) -> Explained {
         single::explain(assembly, root)
     }
@@ -78,9 +95,19 @@ impl ServiceExtension for Rules {
     fn compare(&self, before: RequestAt<'_, '_>, after: RequestAt<'_, '_>) -> Option<Comparison> {
         Some(compare_requests(before, after))
     }
+}
 
-    fn usual_advice(&self, label: FindingLabel) -> Option<&'static str> {
-        advice::for_label(label)
+inventory::submit!(&Rules as &dyn ServiceText);
+
+impl ServiceText for Rules {
+    fn write_section(
+        &self,
+        text: &Text<'_>,
+        document: &mut Document,
+        budget: &Budget,
+        found: &[&Finding],
+    ) {
+        RequestsText(text).write(document, budget, found);
     }
 }
 

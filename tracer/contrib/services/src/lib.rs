@@ -33,3 +33,4 @@ pub mod select;
 pub mod single;
 mod stated;
 mod steps;
+mod text;

@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use raftlens_analysis::internal::show::viewer::hide_ambiguous_links;
 use raftlens_http::otlp::{Endpoint, Protocol};
 use raftlens_model::TraceSet;
+use raftlens_views::internal::viewer::hide_ambiguous_links;
 
 use super::environment::BatchConfig;
 use super::error::{ExportError, InitError};

@@ -14,7 +14,7 @@ use opentelemetry::trace::SpanId;
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{SpanData, SpanExporter};
-use raftlens_analysis::internal::show::viewer::with_links;
+use raftlens_views::internal::viewer::with_links;
 
 use super::convert::trace_set;
 use super::span_data::span_data;

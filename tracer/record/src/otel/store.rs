@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::SpanData;
-use raftlens_analysis::internal::show::write_file;
 use raftlens_formats::Format;
 use raftlens_model::TraceSet;
+use raftlens_views::internal::jaeger_export::write_file;
 
 use super::convert::trace_set;
 use super::error::ExportError;

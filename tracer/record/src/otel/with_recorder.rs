@@ -21,12 +21,12 @@ use super::store::{MemoryHandle, Store};
 use crate::recorder::KeptSink;
 use crate::recorder::{Builder, FlightRecorder};
 #[cfg(feature = "otlp")]
-use raftlens_analysis::internal::show::jaeger_export;
-#[cfg(feature = "otlp")]
-use raftlens_analysis::internal::show::viewer::hide_ambiguous_links;
-#[cfg(feature = "otlp")]
 use raftlens_model::TraceSet;
 use raftlens_model::conventions::SERVICE_NAME;
+#[cfg(feature = "otlp")]
+use raftlens_views::internal::jaeger_export::jaeger_export;
+#[cfg(feature = "otlp")]
+use raftlens_views::internal::viewer::hide_ambiguous_links;
 
 impl Init {
     /// Records with a flight recorder instead: every trace is recorded at little cost, and only

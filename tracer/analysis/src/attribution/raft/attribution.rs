@@ -16,6 +16,7 @@ use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 use raftlens_model::{TraceId, WaitState};
 
+use crate::attribution::extensions::Spans;
 use crate::attribution::raft::client_side::{self, STALE_READ};
 use crate::attribution::raft::errors::{ends_a_wait, is_timeout};
 use crate::attribution::raft::facts::{Facts, ReadKind, acks};
@@ -23,7 +24,6 @@ use crate::attribution::raft::hop::{Hop, attribute_hop};
 use crate::attribution::raft::retries::attribute_retried;
 use crate::attribution::raft::sampling::{SamplingSelection, ancestors};
 use crate::attribution::raft::stages::Stages;
-use crate::extensions::Spans;
 use crate::prepare::roles::{Role, RoleMessageKind, neutral_role};
 
 /// One interval of a read, in nanoseconds since the Unix epoch.

@@ -12,9 +12,9 @@ use super::facts::{Facts, ReadKind};
 use super::logged::LoggedWait;
 
 /// The names of the spans.
-pub(crate) const READ_POOL: &str = "raft.read_pool";
-pub(crate) const SAFE_TS: &str = "raft.safe_ts";
-pub(crate) const BACKOFF: &str = "raft.backoff";
+pub const READ_POOL: &str = "raft.read_pool";
+pub const SAFE_TS: &str = "raft.safe_ts";
+pub const BACKOFF: &str = "raft.backoff";
 
 /// The `read.mode` of a read that the safe-ts of its peer has covered.
 pub(crate) const STALE_READ: &str = "stale_read";
@@ -25,10 +25,7 @@ pub(crate) const SAFE_TS_LAGS: &str = "safe_ts_lags";
 
 impl Facts {
     /// Iterates over the spans of the outer half with this name.
-    pub(crate) fn client_side_steps(
-        &self,
-        name: &'static str,
-    ) -> impl Iterator<Item = &LoggedWait> {
+    pub fn client_side_steps(&self, name: &'static str) -> impl Iterator<Item = &LoggedWait> {
         let waits = self.waits.iter().filter(|_| self.logged.is_none());
         waits.flat_map(|waits| &waits.longest).filter(move |wait| &*wait.step == name)
     }

@@ -40,7 +40,7 @@ impl EngineUse {
     }
 
     /// Returns the evidence lines.
-    pub(crate) fn evidence(self) -> Vec<String> {
+    pub fn evidence(self) -> Vec<String> {
         let mut lines = Vec::new();
         if self.block_reads > 0 {
             let blocks = counted(self.block_reads, "block");

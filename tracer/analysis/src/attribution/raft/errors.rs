@@ -7,7 +7,7 @@ use super::client_side::{READ_POOL_FULL, SAFE_TS_LAGS};
 use crate::results::cause::Cause;
 
 /// The `error.type` of a request whose store was down, or stopped before it responded.
-pub(crate) const STORE_DOWN: &str = "stopped";
+pub const STORE_DOWN: &str = "stopped";
 
 /// The `error.type` of any other failure of the engine than a full disk.
 pub(crate) const STORAGE_ERROR: &str = "engine";

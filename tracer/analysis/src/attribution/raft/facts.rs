@@ -4,11 +4,11 @@ use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, SpanId, SpanKind, TraceId, WaitState};
 
+use crate::attribution::extensions;
 use crate::attribution::raft::engine::EngineUse;
 use crate::attribution::raft::errors::{is_cancellation, known_error};
 use crate::attribution::raft::logged::{Logged, LoggedWaits};
 use crate::attribution::raft::stages::{StageStep, Stages, sender};
-use crate::extensions;
 use crate::prepare::roles::{Role, RoleMessageKind, neutral_role};
 use crate::results::cause::Cause;
 use crate::results::wait_labels::wait_label;
@@ -245,7 +245,7 @@ impl Facts {
     }
 
     /// If the request failed, returns its `error.type` or, without one, its error message.
-    pub(crate) fn error_name(&self) -> Option<&str> {
+    pub fn error_name(&self) -> Option<&str> {
         let message = self.error.as_deref()?;
         Some(self.error_type.as_deref().unwrap_or(message))
     }
@@ -343,17 +343,17 @@ impl Facts {
     }
 
     /// Whether its store rejected it for want of a leader, and no leader has a span of it.
-    pub(crate) fn found_no_leader(&self) -> bool {
+    pub fn found_no_leader(&self) -> bool {
         self.first_error() == Some("no_leader") && self.read_index_requests_ns.is_empty()
     }
 
     /// Whether the store responded to its first attempt with a result.
-    pub(crate) fn is_answered(&self) -> bool {
+    pub fn is_answered(&self) -> bool {
         self.first_error().is_none() && self.waits_in.is_none()
     }
 
     /// Returns the `error.type` of the attempt that made the caller retry, or else that of the request.
-    pub(crate) fn first_error(&self) -> Option<&str> {
+    pub fn first_error(&self) -> Option<&str> {
         match self.mode.as_deref() {
             Some(RETRIED) => self.reject.as_deref(),
             Some(WRITE) => self.reject.as_deref().or(self.error_type.as_deref()),
@@ -487,7 +487,7 @@ const MAX_SEARCHED: usize = 64;
 const MAX_ACKS: usize = 1_000;
 
 /// The [`Facts::mode`] of a read with a failed `raft.read_index` span, or a `raft.retry`.
-pub(crate) const RETRIED: &str = "read_index_retried";
+pub const RETRIED: &str = "read_index_retried";
 
 /// The [`Facts::mode`](crate::attribution::raft::facts::Facts::mode) of a traced write.
 pub(crate) const WRITE: &str = "write";

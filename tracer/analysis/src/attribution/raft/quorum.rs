@@ -9,11 +9,11 @@ use crate::prepare::roles::{Role, RoleMessageKind};
 
 /// The moment at which a round reached its quorum.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Quorum {
+pub struct Quorum {
     /// The time of the span that has it, in nanoseconds since the Unix epoch.
     pub(crate) at_ns: u64,
     /// The store whose ack completed it.
-    pub(crate) completed_by: i64,
+    pub completed_by: i64,
     /// The voters, which some stores do not record.
     members: Option<RecordedQuorum>,
 }
@@ -61,12 +61,12 @@ impl Quorum {
     }
 
     /// Iterates over the voters whose ack had not arrived.
-    pub(crate) fn missing(&self) -> impl Iterator<Item = i64> {
+    pub fn missing(&self) -> impl Iterator<Item = i64> {
         self.members.iter().flat_map(RecordedQuorum::missing)
     }
 
     /// Whether a store is known to have had no vote.
-    pub(crate) fn is_learner(&self, store: i64) -> bool {
+    pub fn is_learner(&self, store: i64) -> bool {
         let Some(members) = &self.members else { return false };
         members.voters().next().is_some() && members.voters().all(|voter| voter != store)
     }

@@ -13,22 +13,22 @@ use crate::attribution::raft::errors::{is_cancellation, known_error};
 use crate::prepare::roles::{Role, RoleMessageKind};
 
 /// The spans of one read or write.
-pub(crate) struct Stages<V> {
+pub struct Stages<V> {
     pub(crate) is_write: bool,
-    pub(crate) route: Option<V>,
-    pub(crate) propose: Option<V>,
+    pub route: Option<V>,
+    pub propose: Option<V>,
     pub(crate) inspect: Option<V>,
     pub(crate) persisted: Option<V>,
-    pub(crate) apply_reads: Option<(usize, V)>,
+    pub apply_reads: Option<(usize, V)>,
     /// The attempts, and the `raft.apply_wait` and `raft.storage_read` spans, by start time.
     pub(crate) phases: Vec<(Role, V)>,
     /// Handled messages, by start time.
     pub(crate) steps: Vec<StageStep<V>>,
     pub(crate) read_index: Option<usize>,
     /// The index of its `raft.retry` span. The stages below that are not collected.
-    pub(crate) retry: Option<usize>,
+    pub retry: Option<usize>,
     /// The indices of the stages that are calls within another.
-    pub(crate) calls: Vec<usize>,
+    pub calls: Vec<usize>,
     /// The waits in a read pool, and the check of a stale read.
     pub(crate) outer: Vec<V>,
     pub(crate) lease_of_leader: Option<V>,
@@ -75,7 +75,7 @@ impl SeenStage {
 }
 
 impl<'a, V: SpanView<'a>> Stages<V> {
-    pub(crate) fn new<S: SpanSet<View<'a> = V>>(assembly: &Assembly<'a, S>, root: usize) -> Self {
+    pub fn new<S: SpanSet<View<'a> = V>>(assembly: &Assembly<'a, S>, root: usize) -> Self {
         let spans = assembly.traces();
         let mut stages = Stages {
             is_write: is_of_write(assembly, root),

@@ -31,12 +31,12 @@ const MAX_PLACES: usize = 500;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Judged {
     pub(crate) label: &'static str,
-    pub(crate) is_logged: bool,
+    pub is_logged: bool,
 }
 
 impl Judged {
     /// The labels that one traced fault can get are one finding.
-    pub(crate) fn new(label: &'static str, is_logged: bool) -> Judged {
+    pub fn new(label: &'static str, is_logged: bool) -> Judged {
         let kind = Cause::parse(label).filter(|_| !is_logged).map(Cause::fault_kind);
         Judged { label: kind.map_or(label, Cause::as_str), is_logged }
     }
@@ -63,17 +63,17 @@ pub enum Track {
 /// One member or link.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PlaceHistory {
-    pub(crate) tracks: BTreeMap<Track, Peaks>,
+    pub tracks: BTreeMap<Track, Peaks>,
     /// The merged periods in which it recorded anything; `None` if silence means nothing.
     pub observed: Option<Vec<Period>>,
     /// The periods in which it served traced requests, in the order of the input.
-    pub(crate) served: Vec<Period>,
+    pub served: Vec<Period>,
     /// The periods in which it led a Raft group.
-    pub(crate) terms: Vec<Period>,
+    pub terms: Vec<Period>,
     /// Whether the store recorded its elections itself.
-    pub(crate) has_elections: bool,
+    pub has_elections: bool,
     /// Whether it is known to have had no vote.
-    pub(crate) is_learner: bool,
+    pub is_learner: bool,
     /// The product that wrote its log, such as `etcd`; empty for traces.
     pub product: ArcStr,
     /// A summary of its metrics.
@@ -90,15 +90,15 @@ impl PlaceHistory {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct History {
     /// The reads and writes by their cause; normal ones have none.
-    pub(crate) requests: BTreeMap<Option<Judged>, RequestsByOutcome>,
+    pub requests: BTreeMap<Option<Judged>, RequestsByOutcome>,
     /// The members, and the links in their [undirected](Place::undirected) form.
     pub places: BTreeMap<Place, PlaceHistory>,
     /// The numbers of members and of links.
     counts: [usize; 2],
     /// Whether there were more than [`MAX_PLACES`].
-    pub(crate) is_truncated: bool,
+    pub is_truncated: bool,
     /// Whether a store recorded only its slow fsyncs, applies and stalls.
-    pub(crate) has_only_slow_work: bool,
+    pub has_only_slow_work: bool,
 }
 
 impl History {

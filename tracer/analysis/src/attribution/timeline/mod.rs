@@ -69,7 +69,7 @@ const MAX_KEYS: usize = 100_000;
 
 /// The timelines of all stores and links.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Timelines {
+pub struct Timelines {
     stores: BTreeMap<i64, Timeline>,
     pub(crate) states: States,
     pub(crate) links: Links,
@@ -100,7 +100,7 @@ pub(crate) struct Timelines {
 
 impl Timelines {
     /// Adds the spans in `parts`, which must share their resources and cover one time range.
-    pub(crate) fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
+    pub fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
         let processes = Processes::new(parts);
         let (mut steps, mut commits) = (Vec::new(), Vec::new());
 
@@ -291,7 +291,7 @@ impl Timelines {
     }
 
     /// Returns the last quorum that was recorded for a request, preferring one that has the voters.
-    pub(crate) fn quorum_of(&self, request: &Attribution) -> Option<&Quorum> {
+    pub fn quorum_of(&self, request: &Attribution) -> Option<&Quorum> {
         // An attempt may end just after its request, and the leader has another clock than a follower.
         let period = widened(&(request.start_ns..request.end_ns()), request.duration_ns / 20 + 1);
         let keys = (request.trace_id, period.start, false)..=(request.trace_id, period.end, true);

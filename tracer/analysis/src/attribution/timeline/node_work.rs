@@ -65,15 +65,11 @@ impl NodeWork {
     }
 
     /// Returns the median length of the spans of one role on a store, in nanoseconds.
-    pub(crate) fn p50_ns(&self, role: Role, store: i64) -> u64 {
+    pub fn p50_ns(&self, role: Role, store: i64) -> u64 {
         self.spans.get(&(role, store, None)).map_or(0, |intervals| intervals.p50_ns)
     }
 
-    pub(crate) fn during(
-        &self,
-        key: (Role, i64, Option<i64>),
-        time_ns: &Range<u64>,
-    ) -> Vec<Range<u64>> {
+    pub fn during(&self, key: (Role, i64, Option<i64>), time_ns: &Range<u64>) -> Vec<Range<u64>> {
         let all = self.spans.get(&key).map_or(&[][..], |intervals| &intervals.all);
         let later = all[all.partition_point(|interval| interval.end <= time_ns.start)..].iter();
         later.take(MAX_COMPARED).filter(|interval| interval.start < time_ns.end).cloned().collect()

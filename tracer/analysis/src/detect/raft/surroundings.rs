@@ -16,7 +16,7 @@ use crate::attribution::raft::sampling::SamplingSelection;
 use crate::attribution::timeline::Timelines;
 use crate::attribution::timeline::history::History;
 use crate::attribution::timeline::write::{reassign, split_write};
-use crate::extensions::LogState;
+use crate::detect::extensions::LogState;
 use crate::prepare::roles::Role;
 use crate::requests::request::Leaders;
 use crate::stats::periods::length;

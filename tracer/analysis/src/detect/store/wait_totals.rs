@@ -8,7 +8,7 @@ use raftlens_model::{ArcStr, WaitState};
 
 use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::facts::ReadKind;
-use crate::extensions;
+use crate::detect::extensions;
 use crate::results::budget::BudgetRow;
 use crate::results::finding::Component;
 use crate::results::wait_labels::{STORAGE_CALL, wait_label};

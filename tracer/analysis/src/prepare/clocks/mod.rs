@@ -489,7 +489,7 @@ fn difference(later: u64, earlier: u64) -> i64 {
     (i128::from(later) - i128::from(earlier)).clamp(-MAX, MAX) as i64
 }
 
-pub(crate) fn node_name(resource: &Resource) -> String {
+pub fn node_name(resource: &Resource) -> String {
     let named = NODE_KEYS.iter().find_map(|(key, kind)| {
         let name = find(&resource.attributes, key)?.as_str()?;
         Some(format!("{kind} {name}"))

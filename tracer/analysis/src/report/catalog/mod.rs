@@ -8,8 +8,8 @@ use std::sync::OnceLock;
 
 use serde::Deserialize;
 
-use crate::extensions;
 use crate::prepare::defects::DefectKind;
+use crate::report::extensions;
 use crate::results::cause::Cause;
 use crate::results::finding::Pattern;
 use crate::results::label::FindingLabel;

@@ -10,7 +10,8 @@ use crate::results::place::{Place, list_stores};
 
 impl Finding {
     /// Returns the time from its first episode to its last, in nanoseconds since the Unix epoch.
-    pub(crate) fn extent_ns(&self) -> Option<Range<u64>> {
+    #[doc(hidden)]
+    pub fn extent_ns(&self) -> Option<Range<u64>> {
         Some(self.windows_ns.first()?.start..self.windows_ns.last()?.end)
     }
 

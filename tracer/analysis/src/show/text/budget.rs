@@ -17,7 +17,7 @@ pub(super) fn noun(population: Population) -> &'static str {
 }
 
 /// Adds the line that counts the requests of the budgets. The percentiles are those of the first.
-pub(super) fn summary(document: &mut Document, budgets: &[&Budget]) {
+pub fn summary(document: &mut Document, budgets: &[&Budget]) {
     let Some(first) = budgets.first() else { return };
     let sum = |value: fn(&Budget) -> u64| budgets.iter().map(|budget| value(budget)).sum::<u64>();
 

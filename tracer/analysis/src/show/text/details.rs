@@ -120,7 +120,7 @@ pub(super) fn wait_states(
     document.heading("slow thresholds:").table(table);
 }
 
-pub(super) fn thresholds(document: &mut Document, found: &CauseSearch) {
+pub fn thresholds(document: &mut Document, found: &CauseSearch) {
     let mut table =
         Table::new([("threshold", Right), ("p50", Right), ("slow", Right), ("operation", Left)]);
     for limit in found.thresholds.iter().filter(|limit| limit.slow > 0).take(MAX_LISTED) {
@@ -133,7 +133,7 @@ pub(super) fn thresholds(document: &mut Document, found: &CauseSearch) {
 }
 
 /// Adds each operation's self time on the critical path, with percentiles per request.
-pub(super) fn critical_path(document: &mut Document, requests: &RequestBreakdown, top: usize) {
+pub fn critical_path(document: &mut Document, requests: &RequestBreakdown, top: usize) {
     let all = &requests.durations;
     let total = |sketch: &Sketch| duration(u64::try_from(sketch.sum_ns()).unwrap_or(u64::MAX));
     let mut columns = vec![("share", Right), ("self", Right), ("spans", Right)];
@@ -159,7 +159,7 @@ pub(super) fn critical_path(document: &mut Document, requests: &RequestBreakdown
 }
 
 /// Notes the operations whose names contain IDs.
-pub(super) fn renamed(document: &mut Document, renamed: &[(String, usize)]) {
+pub fn renamed(document: &mut Document, renamed: &[(String, usize)]) {
     for (name, names) in renamed.iter().take(MAX_LISTED) {
         let at_least = if *names >= NAMES_MAX { "at least " } else { "" };
         document
@@ -175,7 +175,7 @@ fn percentiles(times: &Sketch) -> [String; 2] {
     [0.5, 0.99].map(|quantile| times.quantile_ns(quantile).map_or_else(|| "-".to_owned(), duration))
 }
 
-pub(super) fn what_if(document: &mut Document, outcomes: &[WhatIfOutcome], noun: &str) {
+pub fn what_if(document: &mut Document, outcomes: &[WhatIfOutcome], noun: &str) {
     for outcome in outcomes {
         let requests = count(outcome.before.count(), noun);
         document.heading(format!(

@@ -67,7 +67,7 @@ pub fn headline(document: &mut Document, finding: &Finding) {
 }
 
 /// Adds a finding with its size, its evidence, an example and its advice.
-pub(super) fn block(document: &mut Document, finding: &Finding, has_table: bool) {
+pub fn block(document: &mut Document, finding: &Finding, has_table: bool) {
     headline(document, finding);
 
     // The evidence on a store starts with its counts, and goes on with the facts of one example.
@@ -173,7 +173,7 @@ pub fn remarks(document: &mut Document, found: &CauseSearch, top: usize) {
 }
 
 /// Notes that figures are weighted or estimated, if they are.
-pub(super) fn sample_notes(document: &mut Document, found: &CauseSearch) {
+pub fn sample_notes(document: &mut Document, found: &CauseSearch) {
     let document = document.blank();
     if let Some(traces) = found.sampled_traces {
         document

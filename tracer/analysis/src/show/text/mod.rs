@@ -1,19 +1,14 @@
 //! The text of `raftlens slow`: tables, the main findings, and details on request.
 
 mod brief_evidence;
-mod budget;
+pub(crate) mod budget;
 pub mod causes;
 pub mod caveats;
-pub mod changes;
 pub mod details;
+pub(crate) mod extensions;
 pub mod findings;
-mod operations;
-pub mod read_budget;
+mod other_requests;
 pub mod read_modes;
-mod requests;
-mod stated;
-mod steps;
-mod table_size;
 mod traced;
 
 use std::fmt;
@@ -21,7 +16,6 @@ use std::fmt;
 use crate::analysis::Analysis;
 use crate::analysis::breakdown::StoreBreakdown;
 use crate::analysis::options::Options;
-use crate::extensions;
 use crate::results::budget::{Budget, Population};
 use crate::results::cause_table::Section;
 use crate::results::figures::count;
@@ -85,7 +79,7 @@ impl Text<'_> {
         }
     }
 
-    fn findings_of(&self, section: Section) -> Vec<&Finding> {
+    pub fn findings_of(&self, section: Section) -> Vec<&Finding> {
         let all = self.analysis.report().findings.iter();
         all.filter(|finding| Section::of(finding) == section).collect()
     }
@@ -129,7 +123,7 @@ impl Text<'_> {
         }
     }
 
-    fn repairs(&self, document: &mut Document) {
+    pub fn repairs(&self, document: &mut Document) {
         for note in caveats::repair_notes(self.analysis.repairs().clone()) {
             document.note(note);
         }

@@ -2,8 +2,8 @@
 
 use raftlens_model::internal::duration::write_duration as duration;
 
-use super::table_size::compared;
 use crate::results::budget::Budget;
+use crate::results::figures::compared;
 use crate::results::read_modes::{LeaseMisses, ReadModeRow};
 use crate::show::document::Align::{Left, Right};
 use crate::show::document::{Document, Table};

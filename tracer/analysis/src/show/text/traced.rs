@@ -70,7 +70,7 @@ impl Text<'_> {
     }
 
     /// Says which requests a table divides, and what they lost in all.
-    pub(super) fn denominator(&self, table: &CauseTable, first: &Budget) -> String {
+    pub fn denominator(&self, table: &CauseTable, first: &Budget) -> String {
         let (definition, lost) =
             (self.analysis.slow_rule(table.section, first), duration(table.total.lost_ns));
 

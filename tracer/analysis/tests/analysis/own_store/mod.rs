@@ -439,7 +439,7 @@ fn the_verdict_on_all_processes_replaces_that_of_one_recorder() {
     let (mut leader, mut voters) = (cluster.traces(), cluster.traces());
     leader.spans.retain(|span| span.resource == 1);
     voters.spans.retain(|span| span.resource != 1);
-    let view = raftlens_analysis::internal::show::jaeger_export(&leader).traces;
+    let view = raftlens_views::internal::jaeger_export::jaeger_export(&leader).traces;
     let mut exported = Vec::new();
     format::write(&view, &mut exported, format::Format::OtlpJsonLines).unwrap();
     let mut pipeline = Pipeline::new(&Options::embedded());

@@ -1,9 +1,9 @@
 //! Stores as their own spans show them: with forwarded requests, several Raft groups, other work, a
 //! leader that is killed, and a recorder that keeps the ordinary tail.
 
-use raftlens_analysis::internal::show::RequestView;
 use raftlens_analysis::{Analysis, Confidence, GapKind, Population};
 use raftlens_test_support::snapshot::lines_with;
+use raftlens_views::internal::request_view::RequestView;
 
 use super::*;
 

@@ -4,20 +4,20 @@ use std::any::Any;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use raftlens_analysis::internal::analysis::{NodeBreakdown, Round, Rounds};
-use raftlens_analysis::internal::attribution::{Attribution, Facts, History};
-use raftlens_analysis::internal::detect::{ReadJudge, Totals};
-use raftlens_analysis::internal::extensions::{
-    LogDetector, LogExtension, LogState, LoggedFindings, Registration, Slot,
-};
+use raftlens_analysis::internal::analysis::{LogIntake, NodeBreakdown, Round, Rounds};
+use raftlens_analysis::internal::attribution::{Attribution, Facts, History, LogAttribution};
+use raftlens_analysis::internal::detect::{LogDetection, LogDetector, LogState, ReadJudge, Totals};
 use raftlens_analysis::internal::prepare::LinkedTracePart;
+use raftlens_analysis::internal::registry::Slot;
+use raftlens_analysis::internal::report::{LogReporting, LoggedFindings};
 use raftlens_analysis::internal::results::{Diagnosis, HASHICORP};
 use raftlens_analysis::internal::show::document::Document;
-use raftlens_analysis::internal::show::{RequestView, Text};
+use raftlens_analysis::internal::show::{LogText, Text};
 use raftlens_analysis::{Analysis, Cause, Explanation, Finding, Moment, Request};
 use raftlens_metrics::rules as metrics;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{ArcStr, Span, SpanId, TraceId, TraceSet, WaitState};
+use raftlens_views::internal::request_view::{LogDrawing, RequestView};
 
 use super::attribution::joined::is_etcd_span;
 use super::cluster::Logs;
@@ -30,17 +30,86 @@ use crate::rules::show::section::TextExt as _;
 /// The rules for logs.
 struct Rules;
 
-inventory::submit!(Registration::Logs(&Rules));
+inventory::submit!(&Rules as &dyn LogAttribution);
 
-impl LogExtension for Rules {
-    fn catalogs(&self) -> &'static [&'static str] {
-        &[include_str!("../catalog.toml"), raftlens_metrics::CATALOG]
+impl LogAttribution for Rules {
+    fn attribute(&self, assembly: &Assembly<'_>, root: usize) -> Option<Attribution> {
+        attribution::attribute(assembly, root)
     }
 
+    fn attribute_part(
+        &self,
+        assembly: &Assembly<'_, LinkedTracePart<'_>>,
+        root: usize,
+    ) -> Option<Attribution> {
+        attribution::attribute(assembly, root)
+    }
+
+    fn wait_label(&self, facts: &Facts, state: WaitState) -> Option<&'static str> {
+        facts.logged_wait_label(state)
+    }
+
+    fn next_step(&self, facts: &Facts, cause: Cause) -> Option<&'static str> {
+        let version = facts.version.as_deref().unwrap_or_default();
+        Some(tables::next_step_of(&facts.logged.as_ref()?.store, version, cause))
+    }
+}
+
+inventory::submit!(&Rules as &dyn LogDetection);
+
+impl LogDetection for Rules {
     fn detector(&self) -> Box<dyn LogDetector> {
         Box::new(Logs::default())
     }
 
+    fn wait_place(&self, facts: &Facts, state: WaitState) -> Option<ArcStr> {
+        facts.logged_place(state)
+    }
+
+    fn is_storage_call(&self, facts: &Facts, state: WaitState) -> bool {
+        facts.is_storage_call(state)
+    }
+
+    fn is_of_caller(&self, request: &Attribution) -> bool {
+        super::is_of_caller(request)
+    }
+}
+
+inventory::submit!(&Rules as &dyn LogReporting);
+
+impl LogReporting for Rules {
+    fn catalogs(&self) -> &'static [&'static str] {
+        &[include_str!("../catalog.toml"), raftlens_metrics::CATALOG]
+    }
+
+    fn findings(&self, totals: &Totals) -> Option<LoggedFindings> {
+        merge::findings(totals)
+    }
+
+    fn stores(&self) -> Vec<&'static str> {
+        tables::stores().filter(|store| *store != UNKNOWN_PROGRAM).collect()
+    }
+
+    fn store_of_product(&self, name: &str) -> Option<&'static str> {
+        ["vault", "consul", "nomad"].contains(&&*name.to_lowercase()).then_some(HASHICORP)
+    }
+
+    fn advice(&self, label: &str) -> Vec<(Option<&'static str>, &'static str)> {
+        let of_logs = tables::advice_by_store(label).map(|(store, text)| (Some(store), text));
+        of_logs.chain(metrics::advice(label)).collect()
+    }
+
+    fn advice_for(&self, store: &str, label: &str) -> Vec<&'static str> {
+        let of_metrics = metrics::advice(label).into_iter();
+        let of_metrics =
+            of_metrics.filter(|(own, _)| own.is_none_or(|own| own == store)).map(|(_, text)| text);
+        tables::advice_of(store, label).chain(of_metrics).collect()
+    }
+}
+
+inventory::submit!(&Rules as &dyn LogIntake);
+
+impl LogIntake for Rules {
     fn decode(&self, decoded: &mut Slot, batch: &TraceSet, encoded: &[Span]) {
         let decoded: &mut Decoded = decoded.get();
         decoded.details.collect(batch);
@@ -76,39 +145,11 @@ impl LogExtension for Rules {
         rounds.judge_rest_of_logs();
         joined
     }
+}
 
-    fn attribute(&self, assembly: &Assembly<'_>, root: usize) -> Option<Attribution> {
-        attribution::attribute(assembly, root)
-    }
+inventory::submit!(&Rules as &dyn LogText);
 
-    fn attribute_part(
-        &self,
-        assembly: &Assembly<'_, LinkedTracePart<'_>>,
-        root: usize,
-    ) -> Option<Attribution> {
-        attribution::attribute(assembly, root)
-    }
-
-    fn wait_label(&self, facts: &Facts, state: WaitState) -> Option<&'static str> {
-        facts.logged_wait_label(state)
-    }
-
-    fn wait_place(&self, facts: &Facts, state: WaitState) -> Option<ArcStr> {
-        facts.logged_place(state)
-    }
-
-    fn is_storage_call(&self, facts: &Facts, state: WaitState) -> bool {
-        facts.is_storage_call(state)
-    }
-
-    fn is_of_caller(&self, request: &Attribution) -> bool {
-        super::is_of_caller(request)
-    }
-
-    fn findings(&self, totals: &Totals) -> Option<LoggedFindings> {
-        merge::findings(totals)
-    }
-
+impl LogText for Rules {
     fn write_section(&self, text: &Text<'_>, document: &mut Document, found: &[&Finding]) {
         text.fitted_logs(document, found);
     }
@@ -116,7 +157,11 @@ impl LogExtension for Rules {
     fn agreement_label(&self, analysis: &Analysis) -> String {
         show::text::agreement_label(analysis.logs())
     }
+}
 
+inventory::submit!(&Rules as &dyn LogDrawing);
+
+impl LogDrawing for Rules {
     fn draw_request(
         &self,
         analysis: &Analysis,
@@ -128,31 +173,6 @@ impl LogExtension for Rules {
 
     fn draw_finding(&self, analysis: &Analysis, finding: &Finding) -> Option<RequestView> {
         Some(show::request_view::draw_finding(analysis, finding))
-    }
-
-    fn next_step(&self, facts: &Facts, cause: Cause) -> Option<&'static str> {
-        let version = facts.version.as_deref().unwrap_or_default();
-        Some(tables::next_step_of(&facts.logged.as_ref()?.store, version, cause))
-    }
-
-    fn stores(&self) -> Vec<&'static str> {
-        tables::stores().filter(|store| *store != UNKNOWN_PROGRAM).collect()
-    }
-
-    fn store_of_product(&self, name: &str) -> Option<&'static str> {
-        ["vault", "consul", "nomad"].contains(&&*name.to_lowercase()).then_some(HASHICORP)
-    }
-
-    fn advice(&self, label: &str) -> Vec<(Option<&'static str>, &'static str)> {
-        let of_logs = tables::advice_by_store(label).map(|(store, text)| (Some(store), text));
-        of_logs.chain(metrics::advice(label)).collect()
-    }
-
-    fn advice_for(&self, store: &str, label: &str) -> Vec<&'static str> {
-        let of_metrics = metrics::advice(label).into_iter();
-        let of_metrics =
-            of_metrics.filter(|(own, _)| own.is_none_or(|own| own == store)).map(|(_, text)| text);
-        tables::advice_of(store, label).chain(of_metrics).collect()
     }
 }
 

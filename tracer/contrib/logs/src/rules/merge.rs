@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use raftlens_analysis::internal::detect::Totals;
-use raftlens_analysis::internal::extensions::LoggedFindings;
+use raftlens_analysis::internal::report::LoggedFindings;
 use raftlens_analysis::internal::results::{
     Diagnosis, ETCD, LogFinding, LogReport, MeasuredIncident, Recency, is_near,
 };

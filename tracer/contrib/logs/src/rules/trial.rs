@@ -13,9 +13,10 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_analysis::internal::attribution::Logged;
-use raftlens_analysis::internal::detect::causality::{self, Roles};
 use raftlens_analysis::internal::results::{Outcome, Outcomes, Rejected};
 use raftlens_analysis::internal::stats::periods::{self, Period, touching, widened};
+use raftlens_metrics::rules::causality;
+use raftlens_metrics::rules::causality::Roles;
 use raftlens_model::{ArcStr, NodeEvent};
 
 use super::cluster::Logs;

@@ -6,12 +6,12 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_analysis::internal::detect::causality;
 use raftlens_analysis::internal::results::{Outcome, ReadBudget, ReadStage, StageTime};
 
 use super::compare::Comparison;
 use super::curve::{Sum, total};
 use super::signals::{BudgetSignals, LATENCY, Trigger};
+use crate::rules::causality;
 
 /// The signals of the branches of `async_snapshot`.
 const BRANCHES: [(ReadStage, &str); 3] = [

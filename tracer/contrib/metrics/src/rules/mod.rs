@@ -18,6 +18,7 @@
 
 mod blind;
 mod budget;
+pub mod causality;
 mod causes;
 mod compare;
 mod conditions;

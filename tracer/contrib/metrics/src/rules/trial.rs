@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::slice;
 
 use raftlens_analysis::Unit;
-use raftlens_analysis::internal::detect::causality::{self, Roles};
 use raftlens_analysis::internal::results::{CauseTest, Outcome, Outcomes};
 use raftlens_analysis::internal::stats::periods::{self, Period, intersection, length, widened};
 
@@ -16,6 +15,8 @@ use super::episodes::GAP_NS;
 use super::harm::total_length;
 use super::member::Member;
 use super::signals::{Measure, Rule, Tier, Trigger};
+use crate::rules::causality;
+use crate::rules::causality::Roles;
 
 /// A signal acts where it has made this share of its change, so that a gradual rise begins early.
 const ACTING_SHARE: f64 = 0.25;

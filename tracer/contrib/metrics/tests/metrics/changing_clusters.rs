@@ -5,10 +5,10 @@ use std::fmt::Write as _;
 use std::ops::Range;
 
 use expect_test::expect;
-use raftlens_analysis::internal::show::IncidentList;
 use raftlens_analysis::{Analysis, Moment, Options};
 use raftlens_test_support::etcd_metrics::{Event, Fault, Recording, START_S};
 use raftlens_test_support::snapshot::lines_with;
+use raftlens_views::internal::incident::IncidentList;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};

@@ -13,8 +13,8 @@ use std::cmp::Reverse;
 use std::collections::HashSet;
 
 use raftlens_analysis::ComponentPart;
+use raftlens_analysis::internal::analysis::Explained;
 use raftlens_analysis::internal::attribution::{PathBreakdown, TimeTable, rows as breakdown_rows};
-use raftlens_analysis::internal::extensions::Explained;
 use raftlens_analysis::internal::results::{TimeReason, TimeRow};
 use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_model::internal::assemble::Assembly;

@@ -45,7 +45,11 @@ impl DumpTo {
 
     fn write(&self, traces: &TraceSet) -> Result<(), WriteFileError> {
         #[cfg(feature = "formats")]
-        return raftlens_analysis::internal::show::write_file(traces, &self.path, self.format);
+        return raftlens_views::internal::jaeger_export::write_file(
+            traces,
+            &self.path,
+            self.format,
+        );
         #[cfg(not(feature = "formats"))]
         raftlens_formats::internal::export::write_otlp_protobuf(traces, &self.path)
     }

@@ -22,7 +22,7 @@ use crate::stats::periods::{self, Period, intersection, length, widened};
 pub(crate) const MIN_SLOW_NS: u64 = 1_000_000;
 /// An activity this long is never routine, in nanoseconds: etcd's limit for the p99 of an fsync,
 /// and a few scheduler time slices.
-pub(crate) const LONG_NS: u64 = 10_000_000;
+pub const LONG_NS: u64 = 10_000_000;
 /// A stall or an outage this long matters without a slow request, in nanoseconds: one period of Linux's CPU
 /// bandwidth control, as in the tail test.
 pub(crate) const OUTAGE_NS: u64 = 100_000_000;
@@ -38,7 +38,7 @@ const MAX_LOOPS: usize = 8;
 
 /// The kind of an activity, the most specific first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ActivityKind {
+pub enum ActivityKind {
     /// The store appended to its Raft log.
     Persist,
     /// The store applied entries.
@@ -56,10 +56,10 @@ pub(crate) enum ActivityKind {
 /// A period in which the Raft thread of a store was not idle. Sorts by end time.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Activity {
-    pub(crate) end_ns: u64,
-    pub(crate) start_ns: u64,
-    pub(crate) store: i64,
-    pub(crate) kind: ActivityKind,
+    pub end_ns: u64,
+    pub start_ns: u64,
+    pub store: i64,
+    pub kind: ActivityKind,
     /// Whether the store is known to have resumed Raft work right after the end.
     pub(super) has_resumed: bool,
     /// Whether no span says that it held up the Raft thread.
@@ -76,7 +76,7 @@ impl Activity {
         self.start_ns..self.end_ns
     }
 
-    pub(crate) fn length_ns(&self) -> u64 {
+    pub fn length_ns(&self) -> u64 {
         length(&self.period())
     }
 }

@@ -11,9 +11,9 @@ pub(super) use crate::rules::hashicorp::startup::drop_startup_events;
 
 use raftlens_analysis::Cause;
 use raftlens_analysis::internal::attribution::{Attribution, EVENT, Logged};
-use raftlens_analysis::internal::detect::causality::size_by_time;
 use raftlens_analysis::internal::results::{Diagnosis, Evidence, HASHICORP, Outcome};
 use raftlens_analysis::internal::stats::periods::overlap;
+use raftlens_metrics::rules::causality::size_by_time;
 use raftlens_model::NodeEvent;
 use raftlens_model::internal::duration::write_duration;
 

@@ -9,11 +9,11 @@ use raftlens_analysis::internal::results::figures::{count, date, whole_percent};
 use raftlens_analysis::internal::results::{
     LogFacts, MOST_PARTS, SlowOperations, WarningGroup, is_dated, parts, yearless_range,
 };
-use raftlens_analysis::internal::show::add_statement_rows;
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::{Document, Table};
 use raftlens_model::ArcStr;
 use raftlens_model::internal::duration::write_duration as duration;
+use raftlens_views::internal::statement_rows::add_statement_rows;
 
 use super::limits::Limits;
 use crate::readers::KUBERNETES_CLIENT;

@@ -4,12 +4,14 @@ use std::ops::Range;
 
 use raftlens_analysis::internal::attribution::Attribution;
 use raftlens_analysis::internal::prepare::service_of;
-use raftlens_analysis::internal::show::{ActivationKind, Label, MessageKind, RequestView, timed};
 use raftlens_analysis::internal::stats::periods::overlap;
 use raftlens_analysis::{Analysis, Request};
 use raftlens_model::WaitState;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::SpanView as _;
+use raftlens_views::internal::request_view::{
+    ActivationKind, Label, MessageKind, RequestView, timed,
+};
 
 /// Maximum number of callers; the members need the other lifelines.
 const MAX_CALLERS: usize = 2;

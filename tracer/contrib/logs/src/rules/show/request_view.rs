@@ -6,15 +6,15 @@ use std::ops::Range;
 
 use raftlens_analysis::internal::attribution::{Attribution, Logged};
 use raftlens_analysis::internal::results::{Evidence, StatementRow};
-use raftlens_analysis::internal::show::{
-    ActivationKind, Emphasis, LABEL_DIVISOR, Label, MAX_LIFELINES, MessageKind, NOT_SLOW,
-    RequestView, capitalized, strength, timed, trace, verdict_title,
-};
 use raftlens_analysis::internal::stats::periods::{hull, length, overlap};
 use raftlens_analysis::{Analysis, Cause, Explanation, Finding, Place, Request};
 use raftlens_model::WaitState;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
+use raftlens_views::internal::request_view::{
+    ActivationKind, Emphasis, LABEL_DIVISOR, Label, MAX_LIFELINES, MessageKind, NOT_SLOW,
+    RequestView, capitalized, strength, timed, trace, verdict_title,
+};
 
 use super::logged_callers::{self, Caller};
 use crate::rules::attribution::waits::LoggedWaitExt as _;
@@ -384,7 +384,7 @@ fn draw_events(sequence: &mut RequestView, lines: &[&Evidence], place: Option<us
     let mut is_marked = false;
     for line in lines.iter().filter(|line| line.has_line()).take(MAX_EVENTS) {
         let is_node =
-            |node: &raftlens_analysis::internal::show::Lifeline| node.name == *line.node.name;
+            |node: &raftlens_views::internal::request_view::Lifeline| node.name == *line.node.name;
         let Some(lifeline) = sequence.lifelines.iter().position(is_node) else { continue };
         let time_ns = time_of(line, logs);
         let when = if time_ns.end < window.start {

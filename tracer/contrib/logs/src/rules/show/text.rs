@@ -11,20 +11,19 @@ use raftlens_analysis::internal::results::{
 };
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::{Document, Table};
-use raftlens_analysis::internal::show::{
-    IncidentList, Text, causes, changes, details, findings, read_budget,
-};
+use raftlens_analysis::internal::show::{Text, causes, details, findings};
 use raftlens_analysis::{Finding, Options, Section};
 use raftlens_model::WaitState;
 use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_model::internal::text::truncated;
 use raftlens_model::sketch::Sketch;
+use raftlens_views::internal::incident::IncidentList;
 
 use crate::readers::KUBERNETES_CLIENT;
 use crate::rules::attribution::is_client;
 use crate::rules::diagnosis::DiagnosisExt as _;
 use crate::rules::show::limits::Limits;
-use crate::rules::show::{log_facts, sources};
+use crate::rules::show::{changes, log_facts, read_budget, sources};
 
 /// A digest gets percentiles from this many calls on.
 const PERCENTILE_CALLS: u64 = 5;

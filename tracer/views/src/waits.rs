@@ -1,0 +1,113 @@
+//! Divides one read or write into its waits, and names it, for the text and the diagram alike.
+
+use std::ops::Range;
+
+use raftlens_analysis::internal::attribution::{Attribution, RETRIED, ReadKind};
+use raftlens_analysis::internal::stats::periods::length;
+use raftlens_model::WaitState;
+use raftlens_model::internal::duration::write_duration;
+
+pub use crate::statement_rows::add_statement_rows;
+pub use raftlens_analysis::internal::results::mode_label;
+
+/// All the time that a request spent in one kind of wait.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Wait {
+    /// Its name.
+    pub name: &'static str,
+    /// Its intervals, in nanoseconds since the Unix epoch.
+    pub periods_ns: Vec<Range<u64>>,
+    /// The wait states that it consists of, if it has another name than they have.
+    pub parts: Vec<Wait>,
+}
+
+impl Wait {
+    /// Joins several waits into one of another name.
+    pub fn joined(name: &'static str, waits: Vec<Wait>) -> Wait {
+        let periods_ns = waits.into_iter().flat_map(|wait| wait.periods_ns).collect();
+        Wait { name, periods_ns, parts: Vec::new() }
+    }
+
+    /// Returns its time in nanoseconds.
+    pub fn ns(&self) -> u64 {
+        self.periods_ns.iter().map(length).fold(0, u64::saturating_add)
+    }
+}
+
+/// Returns the waits of a request, in the order in which they began. They add up to its latency.
+pub fn waits(read: &Attribution) -> Vec<Wait> {
+    let mut waits = Vec::new();
+    for share in &read.shares {
+        let (whole, own) = (name(share.state, read), read.facts.wait_label(share.state));
+        let wait = extend(&mut waits, whole, share.from_ns..share.to_ns);
+        if whole != own {
+            extend(&mut wait.parts, own, share.from_ns..share.to_ns);
+        }
+    }
+    waits
+}
+
+/// Adds an interval to the wait of this name, and returns that wait.
+fn extend<'a>(waits: &'a mut Vec<Wait>, name: &'static str, time_ns: Range<u64>) -> &'a mut Wait {
+    let at = waits.iter().position(|wait| wait.name == name).unwrap_or(waits.len());
+    if at == waits.len() {
+        waits.push(Wait { name, periods_ns: Vec::new(), parts: Vec::new() });
+    }
+    waits[at].periods_ns.push(time_ns);
+    &mut waits[at]
+}
+
+/// Returns the name of a wait state on the store that serves the request. What happens on other stores
+/// is one wait there.
+pub(super) fn name(state: WaitState, read: &Attribution) -> &'static str {
+    use WaitState::{AskLeader, HopMailbox, LeaderAnswer, Quorum, RaftLog};
+    match state {
+        RaftLog | Quorum if read.facts.is_write() => "commit wait",
+        AskLeader | HopMailbox | LeaderAnswer | Quorum if read.facts.asked_leader() => {
+            "ReadIndex wait"
+        }
+        _ => read.facts.wait_label(state),
+    }
+}
+
+/// Returns `read`, `scan` or `write`.
+pub fn noun(read: &Attribution) -> &'static str {
+    match read.facts.asked {
+        _ if read.facts.is_write() => "write",
+        ReadKind::Scan => "scan",
+        _ => "read",
+    }
+}
+
+/// Names a request with its store and its path: `read on store 1 (ReadIndex)`.
+pub fn subject(read: &Attribution) -> String {
+    let (facts, noun) = (&read.facts, noun(read));
+    let store = facts.store.map(|store| format!(" on store {store}")).unwrap_or_default();
+
+    // A read that failed with its only attempt has that mode too.
+    let has_retried = facts.error.is_none() || read.in_state_ns(WaitState::Backoff) > 0;
+    let mode =
+        facts.mode.as_deref().filter(|mode| *mode != noun && (has_retried || *mode != RETRIED));
+
+    // The attempts of such a client need not have made any ReadIndex.
+    if mode == Some(RETRIED) && facts.has_client_side_steps() {
+        return format!("{noun}{store} (retried)");
+    }
+    format!(
+        "{noun}{store}{}",
+        mode.map(|mode| format!(" ({})", mode_label(mode))).unwrap_or_default()
+    )
+}
+
+/// Says which requests a median of `p50_ns` nanoseconds is of: those that asked for the same.
+pub fn median(read: &Attribution, p50_ns: u64) -> String {
+    let peers = match read.facts.asked {
+        _ if read.facts.is_write() => "write",
+        ReadKind::Leader => "read on the leader",
+        ReadKind::Quorum => "read that asks for a quorum",
+        ReadKind::Replica => "follower read",
+        ReadKind::Scan => "scan",
+    };
+    format!("the median {peers} takes {}", write_duration(p50_ns))
+}
