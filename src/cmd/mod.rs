@@ -14,7 +14,7 @@ pub(crate) mod mdbook;
 #[cfg(feature = "net")]
 pub(crate) mod record;
 #[cfg(feature = "sim")]
-pub(crate) mod replay;
+pub(crate) mod replay_input;
 #[cfg(feature = "sim")]
 pub(crate) mod sim;
 pub(crate) mod slow;

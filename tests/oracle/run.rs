@@ -17,9 +17,6 @@ use tracing::level_filters::LevelFilter;
 
 use crate::scenario::Scenario;
 
-#[path = "../../src/cmd/sim/propagation.rs"]
-mod propagation;
-
 /// A read that takes longer is harmed, in nanoseconds: 25 times the slowest healthy read.
 pub(crate) const HARMED_NS: u64 = 10_000_000;
 
@@ -82,7 +79,7 @@ impl Truth {
     /// Plays a script, and calls `at_end` while its stores still run.
     fn play_and<T>(script: &str, watch: &Watch, at_end: impl FnOnce() -> T) -> (Truth, T) {
         let played = play_with(script, &[], |config| {
-            config.tracer = Tracer::new(propagation::RecordedPropagator);
+            config.tracer = Tracer::new(raftlens_replay::internal::RecordedPropagator);
             config.watch = Some(Watch { story: 0..u64::MAX, ..watch.clone() });
         });
         let world = played.unwrap().world.unwrap();

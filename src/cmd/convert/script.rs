@@ -7,7 +7,7 @@ use anyhow::{Context as _, Result};
 
 use super::ConvertArgs;
 use crate::cmd::Usage;
-use crate::cmd::replay::read_scenario;
+use crate::cmd::replay_input::read_scenario;
 use crate::output::input_names::{source_names, to_paste};
 use crate::output::{file, note};
 

@@ -6,7 +6,8 @@ use raftlens_tracer::model::TraceSet;
 
 use super::incident::{CAUSE, Incident};
 use super::index::add_row;
-use crate::cmd::replay::{Change, Expected, Replay, predict, scenario_of};
+use crate::cmd::replay_input::{predict, refusal};
+use raftlens_replay::{Change, Expected, Replay, scenario_of};
 
 const CHANGES: [&str; 2] = ["disk_sync=-50%", "disk_sync"];
 /// The CSS class of each column.
@@ -17,15 +18,15 @@ pub(super) fn html(incident: Option<&Incident<'_>>, traces: &TraceSet) -> Result
     let Some(incident) = incident else { return Ok(String::new()) };
     let changes = Vec::from_iter(CHANGES.iter().filter_map(|text| Change::parse(text).ok()?));
     let expected = Expected { cause: Some(CAUSE), threshold_ns: None };
-    let replay = match scenario_of(traces, incident.active_ns.clone()) {
-        Ok(scenario) => predict(&scenario, expected, &changes, false)?,
-        Err(reason) => Err(reason),
-    };
+    let replay = scenario_of(traces, incident.active_ns.clone())
+        .map_err(Into::into)
+        .and_then(|scenario| predict(&scenario, expected, &changes, false));
 
     let mut html = Markup::new();
     let replay = match replay {
         Ok(replay) => replay,
-        Err(reason) => {
+        Err(error) => {
+            let reason = refusal(error)?;
             html.element("p", &[], &format!("--what-if predicts nothing for this run: {reason}."));
             return Ok(html.finish());
         }

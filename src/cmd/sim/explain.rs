@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context as _, Result, bail};
 use raftlens_core::{HandOver, Propagator, TraceContext, Tracer};
+use raftlens_replay::internal::{Export, RecordedPropagator};
 use raftlens_store_sim::script::shrink;
 use raftlens_store_sim::{NodeEvent, OpId, Report, RunPath, Story, Violation, World};
 use raftlens_tracer::format;
@@ -14,18 +15,15 @@ use raftlens_tracer::simulated::Recorder;
 use raftlens_viz::{DrawOptions, FlowGraph, Options};
 use tracing::Span;
 
-use super::export::Export;
 use super::violation;
-use crate::cmd::sim::propagation::RecordedPropagator;
 use crate::cmd::sim::search::Workload;
 use crate::output;
 use crate::output::picture::write_dot_and_svg;
 
+use raftlens_replay::internal::SERVICE;
+
 /// For a violation without operations, requests this many nanoseconds before it are traced.
 const AROUND_NS: u64 = 20_000_000;
-
-/// Service name of simulated traces.
-pub(crate) const SERVICE: &str = "raftlens sim";
 
 /// The recording of a replayed run.
 #[derive(Debug)]

@@ -8,6 +8,7 @@ use std::sync::{Mutex, PoisonError, mpsc};
 
 use anyhow::{Context as _, Result};
 use raftlens_core::Tracer;
+use raftlens_replay::internal::{Export, RecordedPropagator};
 use raftlens_store_sim::Watch;
 use raftlens_store_sim::known_causes::{Plant, Planted, RECORDED_NS, run_planted};
 use raftlens_tracer::format::Format;
@@ -16,8 +17,6 @@ use raftlens_tracer::simulated::Recorder;
 use serde_json::{Value, json};
 use tracing::level_filters::LevelFilter;
 
-use super::export::Export;
-use super::propagation::RecordedPropagator;
 use crate::output;
 
 /// One run: its injected faults and its traces.

@@ -8,7 +8,6 @@
 //! read path charts leave open.
 
 mod explain;
-mod export;
 mod injection;
 mod injection_in_stores;
 mod labels;
@@ -16,7 +15,6 @@ mod parse;
 mod picture;
 mod production;
 mod proof;
-mod propagation;
 mod questions;
 mod script_diagram;
 mod script_files;
@@ -27,8 +25,6 @@ mod search;
 mod span_tests;
 mod summary;
 mod violation;
-
-pub(crate) use scripted::play_stages;
 
 use std::io::IsTerminal as _;
 use std::ops::RangeInclusive;

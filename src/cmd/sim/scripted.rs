@@ -3,45 +3,24 @@
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc;
 
 use anyhow::{Context as _, Result, bail};
 use raftlens_analysis::internal::results::figures::count;
 use raftlens_core::{Rule, Tracer};
-use raftlens_store_sim::script::{
-    Keep, MAX_DETAILED_REQUESTS, PlayError, Played, count_requests, play_keeping,
-};
+use raftlens_replay::internal::{SERVICE, Script, WHOLE_RUN};
+use raftlens_store_sim::script::{Keep, MAX_DETAILED_REQUESTS, PlayError, Played, count_requests};
 use raftlens_store_sim::{Violation, Watch};
 use raftlens_tracer::format::{self, Format};
-use raftlens_tracer::model::TraceSet;
-use raftlens_tracer::simulated::Recorder;
-use tracing::level_filters::LevelFilter;
 
-use super::export::Export;
-use super::propagation::RecordedPropagator;
 use super::script_files::{self, ScriptRun};
 use super::{explain, labels, script_secrets, violation};
 use crate::args::usage::Usage;
 use crate::input::text_file;
 use crate::output::{file, note, progress, redaction};
 
-/// The whole of a run, in nanoseconds of simulated time.
-const WHOLE_RUN: Range<u64> = 0..u64::MAX;
-
 /// Of a run with more events, only the period of a violation is kept. An idle cluster of three has that
 /// many in about two minutes, and their log and story take some 30 MiB.
 const MAX_EXPLAINED_EVENTS: u64 = 100_000;
-
-/// Takes the spans of a run, batch by batch.
-type Consume<'a> = &'a mut (dyn FnMut(TraceSet) -> io::Result<()> + Send);
-
-/// A script with the options of its run.
-struct Script<'a> {
-    text: String,
-    rules_off: &'a [Rule],
-    /// Whether it has too many requests to record each function, or to keep its story.
-    is_large: bool,
-}
 
 /// Runs a script file and writes its picture and traces into `directory`. For a violation it also
 /// writes that violation's trace, log and diagram.
@@ -67,7 +46,7 @@ pub(crate) fn run(
         .with_context(|| format!("cannot create {}", directory.display()))?;
     let spans = directory.join("script.otlp.jsonl");
     let played =
-        script.record(&spans).map_err(|error| match error.downcast_ref::<io::Error>() {
+        record(&script, &spans).map_err(|error| match error.downcast_ref::<io::Error>() {
             Some(cause) if cause.get_ref().is_some_and(|it| it.is::<PlayError>()) => {
                 Usage(format!("{name}: {cause}")).into()
             }
@@ -85,81 +64,39 @@ pub(crate) fn run(
     if let Some(violation) = explain::clearest(&played.violations) {
         let is_whole = !script.is_large && world.events() <= MAX_EXPLAINED_EVENTS;
         let window = if is_whole { WHOLE_RUN } else { violation::span(violation) };
-        let watched = script.watch(violation, window)?;
+        let watched = watch_violation(&script, violation, window)?;
         written.extend(explain::write(directory, &watched, violation, &title)?);
     }
     Ok((played, written))
 }
 
-/// Plays a script, and records only the stages of its requests. A [`PlayError`] is an I/O error here.
-pub(crate) fn play_stages(text: &str, consume: Consume<'_>) -> io::Result<()> {
-    Script { text: text.to_owned(), rules_off: &[], is_large: true }.stream(consume).map(drop)
+/// Plays the script into a file. A [`PlayError`] is an I/O error here, so that it leaves an earlier file.
+fn record(script: &Script<'_>, path: &Path) -> Result<Played> {
+    let mut played = None;
+    file::stream(path, |output| {
+        let mut spans = 0;
+        played = Some(script.stream(Keep::Diagram(script_files::MESSAGES), &mut |batch| {
+            spans += batch.spans.len();
+            progress::set_activity(Some(format!("simulated {}", count(spans, "span"))));
+            format::write(&batch, &mut *output, Format::OtlpJsonLines)
+        })?);
+        progress::set_activity(Some("drawing and exporting".to_owned()));
+        Ok(())
+    })?;
+    played.context("the script did not run")
 }
 
-impl Script<'_> {
-    fn play(&self, watch: &Watch, keep: Keep, tracer: &Tracer) -> Result<Played, PlayError> {
-        play_keeping(&self.text, keep, |config| {
-            config.rules = self.rules_off.iter().fold(config.rules, |on, rule| on.without(*rule));
-            config.tracer = tracer.clone();
-            config.watch = Some(watch.clone());
-        })
-    }
+/// Plays the script again, and keeps what explains a violation in `window`.
+fn watch_violation(
+    script: &Script<'_>,
+    violation: &Violation,
+    window: Range<u64>,
+) -> Result<explain::Watched> {
+    let watch = Watch { story: window.clone(), ..Watch::default() };
+    let recorder = script.recorder(&watch, window);
 
-    fn recorder(&self, watch: &Watch, window: Range<u64>) -> Recorder {
-        let level = if self.is_large { LevelFilter::INFO } else { LevelFilter::TRACE };
-        let time = watch.time.clone();
-        Recorder::with_level(move || time.now_ns(), window, level)
-    }
-
-    /// Plays the script into a file. A [`PlayError`] is an I/O error here, so that it leaves an earlier file.
-    fn record(&self, path: &Path) -> Result<Played> {
-        let mut played = None;
-        file::stream(path, |output| {
-            let mut spans = 0;
-            played = Some(self.stream(&mut |batch| {
-                spans += batch.spans.len();
-                progress::set_activity(Some(format!("simulated {}", count(spans, "span"))));
-                format::write(&batch, &mut *output, Format::OtlpJsonLines)
-            })?);
-            progress::set_activity(Some("drawing and exporting".to_owned()));
-            Ok(())
-        })?;
-        played.context("the script did not run")
-    }
-
-    /// Plays the script, while another thread consumes the spans that have ended.
-    fn stream(&self, consume: Consume<'_>) -> io::Result<Played> {
-        let watch =
-            Watch { story: if self.is_large { 0..0 } else { WHOLE_RUN }, ..Watch::default() };
-
-        let rules = Vec::from_iter(self.rules_off.iter().map(|rule| rule.id()));
-        let mut export = Export::new(&(rules.concat() + &self.text));
-
-        // The simulation waits for the writer, which bounds the memory.
-        let (sender, batches) = mpsc::sync_channel(1);
-        std::thread::scope(|scope| {
-            let writer = scope.spawn(move || {
-                batches.into_iter().try_for_each(|batch| consume(export.prepare(batch)))
-            });
-            let recorder = self.recorder(&watch, WHOLE_RUN);
-            let tracer = Tracer::new(RecordedPropagator);
-            let keep = Keep::Diagram(script_files::MESSAGES);
-            let played =
-                recorder.stream(explain::SERVICE, sender, || self.play(&watch, keep, &tracer));
-
-            writer.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
-            played.map_err(io::Error::other)
-        })
-    }
-
-    /// Plays the script again, and keeps what explains a violation in `window`.
-    fn watch(&self, violation: &Violation, window: Range<u64>) -> Result<explain::Watched> {
-        let watch = Watch { story: window.clone(), ..Watch::default() };
-        let recorder = self.recorder(&watch, window);
-
-        let tracer = Tracer::new(explain::LosslessPropagator);
-        let played = recorder.record(|| self.play(&watch, Keep::WatchedPeriod, &tracer))?;
-        let world = played.world.context("the script has no command")?;
-        Ok(explain::watched(&world, recorder.take(explain::SERVICE), violation))
-    }
+    let tracer = Tracer::new(explain::LosslessPropagator);
+    let played = recorder.record(|| script.play(&watch, Keep::WatchedPeriod, &tracer))?;
+    let world = played.world.context("the script has no command")?;
+    Ok(explain::watched(&world, recorder.take(SERVICE), violation))
 }

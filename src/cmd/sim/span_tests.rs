@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::mpsc;
 
 use raftlens_core::Tracer;
+use raftlens_replay::internal::RecordedPropagator;
 use raftlens_store_sim::script::play_with;
 use raftlens_store_sim::{Watch, World};
 use raftlens_tracer::model::{Span, Value};
 use raftlens_tracer::simulated::Recorder;
 use tracing::level_filters::LevelFilter;
-
-use super::propagation::RecordedPropagator;
 
 const MS: u64 = 1_000_000;
 

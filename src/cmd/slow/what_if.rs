@@ -10,11 +10,10 @@ use raftlens_viz::{CallFlow, CallFlowOptions, Heat};
 use serde_json::{Value, json};
 
 use super::json::with_times;
-use crate::cmd::replay::{
-    Change, Expected, NoReplay, Outcome, Prediction, Replay, predict, read_scenario,
-};
+use crate::cmd::replay_input::{self, predict, read_scenario};
 use crate::input::{self, input_options::InputOptions};
 use crate::output::picture::PictureArgs;
+use raftlens_replay::{Change, Expected, NoReplay, Outcome, Prediction, Replay};
 
 /// A value of `--what-if`.
 #[derive(Clone, Debug)]
@@ -86,7 +85,10 @@ impl Answer {
         let cause = analysis.report().first_finding().and_then(|finding| finding.cause);
         let expected = Expected { cause, threshold_ns: analysis.options().threshold_ns };
         let replay = match reads.map(|_| read_scenario(inputs, period_ns, options)).transpose()? {
-            Some(Ok(scenario)) => predict(&scenario, expected, &changes, draws)?,
+            Some(Ok(scenario)) => match predict(&scenario, expected, &changes, draws) {
+                Ok(replay) => Ok(replay),
+                Err(error) => Err(replay_input::refusal(error)?),
+            },
             Some(Err(reason)) => Err(reason),
             None => Err(NoReplay::NoReads),
         };

@@ -7,16 +7,16 @@
 use anyhow::{Context as _, Result, bail, ensure};
 use raftlens_core::Tracer;
 use raftlens_render::internal::Latency;
+use raftlens_replay::internal::{RecordedPropagator, SERVICE};
 use raftlens_store_sim::script::play_with;
 use raftlens_store_sim::{Asked, NodeEvent, OpId, Watch, World};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::simulated::Recorder;
 use raftlens_viz::{FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Options};
 
+use super::labels;
 use super::picture::Picture;
-use super::propagation::RecordedPropagator;
 use super::script_diagram::{Shown, diagram};
-use super::{explain, labels};
 use crate::args::usage::Usage;
 
 /// A question, named after its diagram.
@@ -105,9 +105,7 @@ impl Question {
         let title = self.script.lines().next().unwrap_or_default().trim_start_matches("# ");
         match self.shows {
             Shows::Messages(shown) => Ok(diagram(&world, &world.story(), shown).graph(title)),
-            Shows::Calls(boxes) => {
-                calls(title, boxes, &reads(&world, recorder.take(explain::SERVICE)))
-            }
+            Shows::Calls(boxes) => calls(title, boxes, &reads(&world, recorder.take(SERVICE))),
             Shows::Renewals => Ok(renewals(title, &world)),
         }
     }
@@ -136,7 +134,7 @@ fn reads(world: &World, traces: TraceSet) -> TraceSet {
         _ => None,
     });
     let is_read = |op: &OpId| matches!(story.operations[op].asked, Asked::Read(_));
-    explain::traces_of(traces, &called.filter(is_read).collect())
+    crate::cmd::sim::explain::traces_of(traces, &called.filter(is_read).collect())
 }
 
 /// Draws call counts for these functions and branches. Latency is omitted, because simulated

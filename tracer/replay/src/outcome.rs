@@ -2,9 +2,9 @@
 
 use raftlens_analysis::internal::results::figures::share;
 use raftlens_core::ReadMode;
+use raftlens_model::Span;
 use raftlens_model::internal::duration::write_duration as duration;
-use raftlens_tracer::model::Span;
-use raftlens_tracer::model::sketch::Sketch;
+use raftlens_model::sketch::Sketch;
 
 /// The span of a whole read.
 pub(super) const READ: &str = "async_snapshot";
@@ -18,11 +18,13 @@ const SHARE_TOLERANCE: f64 = 0.05;
 
 /// The reads of a run.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Outcome {
+pub struct Outcome {
     /// Their latencies, with those of the failed ones.
-    pub(crate) times: Sketch,
-    pub(crate) by_lease: u64,
-    pub(crate) failed: u64,
+    pub times: Sketch,
+    /// The number of those that a lease served.
+    pub by_lease: u64,
+    /// The number of those that failed.
+    pub failed: u64,
 }
 
 impl Outcome {
@@ -35,11 +37,13 @@ impl Outcome {
         self.failed += u64::from(read.attribute("error.type").is_some());
     }
 
-    pub(crate) fn mean_ns(&self) -> u64 {
+    /// Returns their mean latency, in nanoseconds.
+    pub fn mean_ns(&self) -> u64 {
         (self.times.sum_ns() / u128::from(self.times.count().max(1))) as u64
     }
 
-    pub(crate) fn p99_ns(&self) -> u64 {
+    /// Returns the 99th percentile of their latencies, in nanoseconds.
+    pub fn p99_ns(&self) -> u64 {
         self.times.quantile_ns(0.99).unwrap_or(0)
     }
 

@@ -8,7 +8,7 @@ use std::ops::Range;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::integer;
 use raftlens_model::internal::view::recorded::{DROPPED_TRACES, KEPT, SAMPLED};
-use raftlens_tracer::model::{Span, TraceSet};
+use raftlens_model::{Span, TraceSet};
 
 use super::fit::Sample;
 use super::outcome::{Outcome, READ};
@@ -68,8 +68,9 @@ pub(super) struct Election {
     pub(super) is_transfer: bool,
 }
 
+/// What the spans of a recording say about its settings, its load and its faults.
 #[derive(Default)]
-pub(super) struct Recording {
+pub struct Recording {
     period_ns: Range<u64>,
     pub(super) settings: Option<String>,
     /// The first start of each store, and each later one.
@@ -98,12 +99,12 @@ pub(super) struct Recording {
 
 impl Recording {
     /// Returns an empty one, which takes only the requests that start in a period.
-    pub(super) fn new(period_ns: Range<u64>) -> Recording {
+    pub fn new(period_ns: Range<u64>) -> Recording {
         Recording { period_ns, ..Recording::default() }
     }
 
     /// Adds some complete traces.
-    pub(super) fn add(&mut self, traces: &TraceSet) {
+    pub fn add(&mut self, traces: &TraceSet) {
         let assembly = Assembly::new(traces);
         let repeated = BTreeSet::from_iter(assembly.sent_again());
 

@@ -49,7 +49,7 @@ pub(super) struct Transfer {
 
 /// A recording as the input of a simulation. Times are in nanoseconds since the Unix epoch.
 #[derive(Clone, Debug)]
-pub(crate) struct Scenario {
+pub struct Scenario {
     /// Options of `world`. A later one overrides an earlier one.
     pub(super) settings: Vec<String>,
     /// The voters, and then the learners.
@@ -70,7 +70,11 @@ pub(crate) struct Scenario {
 }
 
 impl Scenario {
-    pub(super) fn of(mut recording: Recording) -> Result<Scenario, NoReplay> {
+    /// Fits a scenario to a recording.
+    ///
+    /// # Errors
+    /// Fails if the recording lacks something that the simulator needs.
+    pub fn of(mut recording: Recording) -> Result<Scenario, NoReplay> {
         recording.requests.sort_by_key(|request| request.start_ns);
         for elections in recording.elections.values_mut() {
             elections.sort_by_key(|election| election.period_ns.end);

@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
+use raftlens_analysis::Cause;
 use raftlens_analysis::internal::attribution::WhatIf;
 use raftlens_store_sim::script::{MAX_TIME, Mistake, play};
-use raftlens_tracer::analysis::Cause;
 
 use super::fit::{LEVEL_TOLERANCE_NS, Level};
 use super::recording::{Asked, Delay, Id, Outage};
@@ -19,9 +19,9 @@ const JITTER_DIVISOR: u64 = 4;
 
 /// A change to a recorded run.
 #[derive(Clone, Debug)]
-pub(crate) struct Change {
+pub struct Change {
     /// As the user wrote it.
-    pub(crate) text: String,
+    pub text: String,
     kind: ChangeKind,
 }
 
@@ -36,25 +36,34 @@ enum ChangeKind {
 
 /// Why a change cannot be made.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum ChangeError {
+#[non_exhaustive]
+pub enum ChangeError {
+    /// It names no kind of read.
     #[error("`read=` takes leader, quorum or replica")]
     UnknownRead,
+    /// It disables a safety rule.
     #[error("without its safety rules, the store may serve stale reads")]
     Unsafe,
+    /// It changes the nodes or the regions.
     #[error("a change is a setting, and the recording decides the nodes and the regions")]
     Topology,
+    /// It needs a follower.
     #[error("the cluster has no follower")]
     NoFollower,
+    /// Its cause is no fault.
     #[error(
         "that cause is no fault of a disk, a link, a thread or the engine; change a setting instead, such as lease=86ms or renew-by-tick=on"
     )]
     NoFault,
+    /// Its cause is not in the recording.
     #[error("the recording has no fault that gives this cause")]
     NotRecorded,
+    /// It needs links whose times are not recorded.
     #[error(
         "its reads would wait for messages, and none was recorded since the first read; record some writes or ReadIndex reads too"
     )]
     UnknownLinks,
+    /// It needs arrivals that a pause has hidden.
     #[error(
         "a pause of one process has delayed the start of its reads, so their arrivals at another store are unknown"
     )]
@@ -110,7 +119,7 @@ impl Mechanism {
 
 impl Change {
     /// Parses a change. Returns `None` for any other text, such as a wait with a time to subtract.
-    pub(crate) fn parse(text: &str) -> Result<Option<Change>, ChangeError> {
+    pub fn parse(text: &str) -> Result<Option<Change>, ChangeError> {
         let of_cause = text.parse::<WhatIf>().ok().and_then(|it| Some((it.cause()?, it)));
         let kind = match (of_cause, text.split_once('=').filter(|_| is_setting(text))) {
             (Some((cause, amount)), _) => ChangeKind::Cause(cause, amount),

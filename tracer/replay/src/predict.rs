@@ -3,61 +3,99 @@
 use std::io::{self, BufWriter, Write as _};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use anyhow::{Context as _, Result};
 use raftlens_analysis::internal::results::figures::share;
+use raftlens_analysis::{Cause, InputError, Options, analyze};
+use raftlens_formats::{self as format, Format};
 use raftlens_model::internal::duration::write_duration as duration;
-use raftlens_store_sim::script::{PlayError, play};
-use raftlens_tracer::analysis::{Cause, Options, analyze};
-use raftlens_tracer::format::{self, Format};
+use raftlens_store_sim::script::{Keep, PlayError, play};
 use tempfile::NamedTempFile;
 
 use super::change::{Change, ChangeError, Mechanism};
 use super::outcome::{Outcome, READ};
+use super::script_run::Script;
 use super::{NoReplay, Scenario};
-use crate::cmd::Usage;
-use crate::cmd::sim::play_stages;
-use crate::output::progress;
+
+/// Takes the number of the reads that were replayed so far, and of those in all runs.
+pub type OnProgress<'a> = &'a (dyn Fn(u64, u64) + Sync);
+
+/// Why [`predict`] has no result.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum PredictError {
+    /// The recording cannot be replayed, whatever the change.
+    #[error(transparent)]
+    NoReplay(#[from] NoReplay),
+    /// A change has an unknown or unsafe setting.
+    #[error("{change}: {why}")]
+    Setting {
+        /// The text of the change.
+        change: String,
+        /// What the simulator says about it.
+        why: String,
+    },
+    /// The run with a change failed.
+    #[error("the replay with {change} failed")]
+    ChangedRun {
+        /// The text of the change.
+        change: String,
+        /// An error of its script, or of its temporary file.
+        source: io::Error,
+    },
+    /// The spans of the unchanged run could not be written.
+    #[error("cannot write the spans of the replay to a temporary file")]
+    Write(#[source] io::Error),
+    /// They could not be read again.
+    #[error(transparent)]
+    Read(#[from] InputError),
+}
 
 /// One simulated run.
-pub(crate) struct Run {
-    pub(crate) outcome: Outcome,
-    /// Its spans, if they were asked for.
-    pub(crate) spans: Option<NamedTempFile>,
+pub struct Run {
+    /// Its reads.
+    pub outcome: Outcome,
+    /// Its spans as OTLP protobuf, if they were asked for.
+    pub spans: Option<NamedTempFile>,
 }
 
 /// The run with one change, or why that change cannot be made.
-pub(crate) struct Prediction {
-    pub(crate) change: Change,
-    pub(crate) run: Result<Run, ChangeError>,
+pub struct Prediction {
+    /// The change.
+    pub change: Change,
+    /// Its run.
+    pub run: Result<Run, ChangeError>,
 }
 
 /// A faithful replay, and the runs with changes.
-pub(crate) struct Replay {
-    pub(crate) recorded: Outcome,
-    pub(crate) unchanged: Run,
-    pub(crate) predictions: Vec<Prediction>,
+pub struct Replay {
+    /// The reads of the recording.
+    pub recorded: Outcome,
+    /// The run without a change.
+    pub unchanged: Run,
+    /// One for each change, in their order.
+    pub predictions: Vec<Prediction>,
 }
 
 /// What the unchanged replay must find again.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Expected {
-    pub(crate) cause: Option<Cause>,
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Expected {
+    /// The cause of the first finding in the recording.
+    pub cause: Option<Cause>,
     /// The latency from which the analysis of the recording has called a read slow, if the user gave one.
-    pub(crate) threshold_ns: Option<u64>,
+    pub threshold_ns: Option<u64>,
 }
 
 impl Replay {
     /// The headings of its table.
-    pub(crate) const COLUMNS: [&str; 5] = ["run", "lease reads", "mean", "p99", "failed reads"];
+    pub const COLUMNS: [&str; 5] = ["run", "lease reads", "mean", "p99", "failed reads"];
 
     /// Iterates over the changes that have a prediction.
-    pub(crate) fn changed(&self) -> impl Iterator<Item = (&str, &Outcome)> {
+    pub fn changed(&self) -> impl Iterator<Item = (&str, &Outcome)> {
         let predictions = self.predictions.iter();
         predictions.filter_map(|it| Some((it.change.text.as_str(), &it.run.as_ref().ok()?.outcome)))
     }
 
     /// Returns the rows of its table: the recording, the unchanged replay and each change.
-    pub(crate) fn rows(&self) -> Vec<[String; 5]> {
+    pub fn rows(&self) -> Vec<[String; 5]> {
         let row = |(name, outcome): (&str, &Outcome)| {
             [
                 name.to_owned(),
@@ -75,30 +113,38 @@ impl Replay {
 /// Replays a scenario with each change. With `keeps_spans`, those runs have their spans too.
 ///
 /// # Errors
-/// Fails if a setting is unknown or unsafe, or a temporary file cannot be written.
-pub(crate) fn predict(
+/// Fails if the unchanged replay does not match the recording, a setting is unknown or unsafe, or a temporary
+/// file cannot be written.
+pub fn predict(
     scenario: &Scenario,
     expected: Expected,
     changes: &[Change],
     keeps_spans: bool,
-) -> Result<Result<Replay, NoReplay>> {
+    on_progress: OnProgress<'_>,
+) -> Result<Replay, PredictError> {
     let script = scenario.script();
     if let Err(error) = check_world(&script) {
-        return Ok(Err(NoReplay::Refused(error.to_string())));
+        return Err(NoReplay::Refused(error.to_string()).into());
     }
 
     let mut scripts = Vec::new();
     for change in changes {
         let changed = change.applied_to(scenario).map(|it| it.script());
         if let Some(error) = changed.as_ref().ok().and_then(|script| check_world(script).err()) {
-            return Err(Usage(format!("--what-if {}: {}", change.text, error.why)).into());
+            return Err(PredictError::Setting {
+                change: change.text.clone(),
+                why: error.why.to_string(),
+            });
         }
         scripts.push(changed);
     }
 
     let runs = 1 + scripts.iter().flatten().count() as u64;
-    let progress =
-        Progress { done: AtomicU64::new(0), all: runs * scenario.recorded.times.count() };
+    let progress = Progress {
+        done: AtomicU64::new(0),
+        all: runs * scenario.recorded.times.count(),
+        on_progress,
+    };
     let (unchanged, changed) = std::thread::scope(|scope| {
         let progress = &progress;
         let start = |script: String| scope.spawn(move || run(&script, keeps_spans, progress));
@@ -110,16 +156,15 @@ pub(crate) fn predict(
         };
         (unchanged, Vec::from_iter(threads.into_iter().map(|thread| thread.map(join))))
     });
-    progress::set_activity(None);
 
-    let unchanged = match unchanged? {
-        Ok(run) => run,
-        Err(reason) => return Ok(Err(reason)),
-    };
+    let unchanged = unchanged?;
     let mut predictions = Vec::new();
     for (change, run) in changes.iter().cloned().zip(changed) {
         let run = match run {
-            Ok(run) => Ok(run.with_context(|| format!("--what-if {}", change.text))?),
+            Ok(run) => Ok(run.map_err(|source| PredictError::ChangedRun {
+                change: change.text.clone(),
+                source,
+            })?),
             Err(error) => Err(error),
         };
         let needs_links =
@@ -131,7 +176,7 @@ pub(crate) fn predict(
         };
         predictions.push(Prediction { change, run });
     }
-    Ok(Ok(Replay { recorded: scenario.recorded.clone(), unchanged, predictions }))
+    Ok(Replay { recorded: scenario.recorded.clone(), unchanged, predictions })
 }
 
 /// Creates only the world of a script, which checks its settings.
@@ -145,13 +190,13 @@ fn faithful_run(
     script: &str,
     scenario: &Scenario,
     expected: Expected,
-    progress: &Progress,
-) -> Result<Result<Run, NoReplay>> {
+    progress: &Progress<'_>,
+) -> Result<Run, PredictError> {
     let unchanged = match run(script, true, progress) {
         Err(error) if error.get_ref().is_some_and(|it| it.is::<PlayError>()) => {
-            return Ok(Err(NoReplay::Refused(error.to_string())));
+            return Err(NoReplay::Refused(error.to_string()).into());
         }
-        result => result.context("cannot write the spans of the replay to a temporary file")?,
+        result => result.map_err(PredictError::Write)?,
     };
 
     let mut differences = scenario.recorded.differences(&unchanged.outcome);
@@ -169,9 +214,9 @@ fn faithful_run(
     }
 
     if differences.is_empty() {
-        return Ok(Ok(unchanged));
+        return Ok(unchanged);
     }
-    Ok(Err(NoReplay::Unfaithful(differences.join("; "))))
+    Err(NoReplay::Unfaithful(differences.join("; ")).into())
 }
 
 /// The simulator has one way to stop a thread, whatever stopped the recorded one.
@@ -181,23 +226,25 @@ fn is_same_fault(one: Cause, other: Cause) -> bool {
 }
 
 /// The reads of all runs.
-struct Progress {
+struct Progress<'a> {
     done: AtomicU64,
     all: u64,
+    on_progress: OnProgress<'a>,
 }
 
-fn run(script: &str, keeps_spans: bool, progress: &Progress) -> io::Result<Run> {
+fn run(script: &str, keeps_spans: bool, progress: &Progress<'_>) -> io::Result<Run> {
     let mut spans = keeps_spans.then(NamedTempFile::new).transpose()?;
     let mut output = spans.as_mut().map(BufWriter::new);
     let mut outcome = Outcome::default();
 
-    play_stages(script, &mut |batch| {
+    let script = Script { text: script.to_owned(), rules_off: &[], is_large: true };
+    script.stream(Keep::Diagram(&[]), &mut |batch| {
         let before = outcome.times.count();
         batch.spans.iter().filter(|span| span.name == READ).for_each(|read| outcome.add(read));
 
         let added = outcome.times.count() - before;
         let done = progress.done.fetch_add(added, Ordering::Relaxed) + added;
-        progress::set_activity(Some(format!("replayed {}", share(done, progress.all.max(done)))));
+        (progress.on_progress)(done, progress.all.max(done));
         output.as_mut().map_or(Ok(()), |output| format::write(&batch, output, Format::OtlpProtobuf))
     })?;
 

@@ -2,13 +2,13 @@
 
 use std::collections::HashMap;
 
-use raftlens_tracer::model::{Attribute, SpanId, TraceSet, Value};
+use raftlens_model::{Attribute, SpanId, TraceSet, Value};
 
 /// The attribute with the number of a request, as the event log has it.
 const OPERATION: &str = "sim.op";
 
 /// The export of one run, batch by batch.
-pub(super) struct Export {
+pub struct Export {
     /// The hash of what defines the run.
     hash: u64,
     /// The number of the request of each removed client span.

@@ -1,13 +1,13 @@
 //! The counterpart of `raftlens_cluster::tracer` for simulated runs, where the recorder has the span IDs.
 
 use raftlens_core::{HandOver, Propagator, TraceContext};
-use raftlens_tracer::model::{SpanId, TraceId};
-use raftlens_tracer::simulated;
+use raftlens_model::{SpanId, TraceId};
+use raftlens_record::simulated;
 use tracing::Span;
 
 /// Gives `core` the span IDs assigned by the simulation recorder.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct RecordedPropagator;
+pub struct RecordedPropagator;
 
 impl Propagator for RecordedPropagator {
     fn context_of(&self, span: &Span) -> Option<TraceContext> {
@@ -31,6 +31,6 @@ impl Propagator for RecordedPropagator {
 
 fn to_tracer(
     TraceContext { trace_id, span_id, flags }: TraceContext,
-) -> raftlens_tracer::TraceContext {
-    raftlens_tracer::TraceContext { trace_id: TraceId(trace_id), span_id: SpanId(span_id), flags }
+) -> raftlens_record::TraceContext {
+    raftlens_record::TraceContext { trace_id: TraceId(trace_id), span_id: SpanId(span_id), flags }
 }

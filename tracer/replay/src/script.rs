@@ -19,7 +19,7 @@ type Line = (u64, String);
 
 impl Scenario {
     /// Returns its script.
-    pub(crate) fn script(&self) -> String {
+    pub fn script(&self) -> String {
         let mut text = self.header();
 
         // The sort is stable, so a fault precedes the requests of the same moment.
