@@ -156,6 +156,7 @@ pub enum Error {
 
 /// Reasons that [`Error::code`] distinguishes. The codes are stable. The analysis of traces without
 /// `error.type` matches parts of these texts.
+#[cfg_attr(feature = "sim", allow(missing_docs, reason = "only the simulator uses these items"))]
 pub(crate) mod reason {
     pub(crate) const LEADER_CHANGED: &str =
         "the region's leader or term changed before it was confirmed";

@@ -77,6 +77,7 @@
 #[doc = include_str!("../README.md")]
 struct Readme;
 
+#[cfg_attr(feature = "sim", allow(missing_docs, reason = "only the simulator uses these items"))]
 mod apply;
 mod clock;
 mod cluster;
@@ -89,19 +90,24 @@ mod ids;
 #[doc(hidden)]
 pub mod internal;
 mod lease;
+#[cfg_attr(feature = "sim", allow(missing_docs, reason = "only the simulator uses these items"))]
 mod local_reader;
 mod merged_region;
 mod occupied_range;
 mod pd;
+#[cfg_attr(feature = "sim", allow(missing_docs, reason = "only the simulator uses these items"))]
 mod peer;
 mod peer_storage;
 mod raft_kv;
 mod region;
 mod request;
+#[cfg_attr(feature = "sim", allow(missing_docs, reason = "only the simulator uses these items"))]
 mod router;
 mod rules;
+#[cfg_attr(feature = "sim", allow(missing_docs, reason = "only the simulator uses these items"))]
 mod snapshot;
 mod store;
+#[cfg_attr(feature = "sim", allow(missing_docs, reason = "only the simulator uses these items"))]
 mod trace;
 mod transport;
 

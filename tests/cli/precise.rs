@@ -9,7 +9,7 @@ use raftlens_test_support::snapshot::lines_with;
 use crate::program;
 
 fn shop() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("viz/graph/tests/precise/shop")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("viz/callgraph/tests/precise/shop")
 }
 
 /// Draws a function's callees as DOT, and returns stdout and stderr.

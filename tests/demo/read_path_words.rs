@@ -5,7 +5,7 @@ use std::sync::Arc;
 use raftlens_callgraph::internal::recipe::Recipe;
 use raftlens_render::internal::draw_with_geometry;
 use raftlens_tracer::model::TraceSet;
-use raftlens_viz::{CallFlow, CallFlowOptions, EdgeKind, FlowGraph, NodeKind, SpanSource};
+use raftlens_viz::{CallFlow, CallFlowOptions, EdgeKind, FlowGraph, NodeKind};
 
 use crate::stage_charts::{CORE, DEMO_SPANS, from_source, script_spans};
 

@@ -11,7 +11,7 @@ use raftlens_callgraph::internal::recipe::Recipe;
 use raftlens_test_support::snapshot::assert_snapshot;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::SourceModel;
-use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, FlowGraph, Format, SpanSource, draw};
+use raftlens_viz::{CallFlow, CallFlowOptions, DrawOptions, FlowGraph, Format, draw};
 use serde_json::{Value, json};
 
 use crate::program;

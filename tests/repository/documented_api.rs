@@ -39,6 +39,14 @@ mod names {
         let _ = (raftlens_graph::Options::default(), raftlens_viz::Options::default());
     }
 
+    fn replay() {
+        let _ = (
+            raftlens_replay::scenario_of,
+            raftlens_replay::predict,
+            raftlens_replay::Change::parse,
+        );
+    }
+
     fn chart() {
         use raftlens_chart::Options;
 

@@ -20,7 +20,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! If that is all you need, depend on `raftlens-graph`. It has the same items, and compiles neither the
+//! If that is all you need, depend on `raftlens-graph`. It has the same items but `from_source`, and compiles neither the
 //! analysis nor the readers. To draw your own program with one line, use `raftlens-chart`.
 //!
 //! # Other graphs
@@ -41,7 +41,7 @@
 //! [`call_flow`] draws an analysis of `raftlens-tracer`, with its first finding marked, and [`CallFlow`]
 //! does so with options.
 //!
-//! Everything that needs no analysis is defined in `raftlens-graph`, and re-exported here. This crate
+//! Everything that needs no analysis is re-exported from `raftlens-graph` and the crates below it. This crate
 //! adds the pictures of a report: the [`incident_timeline`], [`CallFlow`], [`sequence`] diagrams, and
 //! the web [`page`] of `raftlens view`.
 //!

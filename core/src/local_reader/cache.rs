@@ -7,7 +7,6 @@ use lru::LruCache;
 
 use super::LocalReader;
 use crate::clock::Instant;
-use crate::config::Consistency;
 use crate::engine::Engine;
 use crate::ids::RegionId;
 use crate::local_reader::delegate::ReadDelegate;

@@ -20,7 +20,7 @@ use std::time::Duration;
 use cache::Cache;
 
 use crate::clock::{Clock, Instant};
-use crate::config::{Config, Consistency};
+use crate::config::Config;
 use crate::engine::Engine;
 use crate::error::Error;
 use crate::ids::StoreId;

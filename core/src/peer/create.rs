@@ -10,7 +10,6 @@ use crate::ids::StoreId;
 use crate::peer::context::{PeerCreation, PollContext};
 use crate::peer::{Installing, Merging, Peer, PeerFsm, Resident};
 use crate::peer_storage::{PeerStorage, RegionState, load_region_state};
-use crate::rules::Rule;
 
 /// Loads this store's peer of a region; `None` if it was destroyed or is on another store.
 ///

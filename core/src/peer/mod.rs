@@ -53,7 +53,7 @@ pub use self::round::Round;
 pub use self::round::create_peers_on_messages;
 pub use self::round::handle_messages;
 use crate::clock::Instant;
-use crate::config::{Config, Consistency};
+use crate::config::Config;
 use crate::engine::Engine;
 use crate::error::Error;
 use crate::ids::{PeerId, RegionId};

@@ -127,6 +127,7 @@ pub struct LogCommand {
     /// The epoch at propose time. Apply rejects the command if the version has changed.
     #[prost(message, required, tag = "1")]
     pub epoch: RegionEpoch,
+    /// The changes to keys, in order.
     #[prost(message, repeated, tag = "2")]
     pub mutations: Vec<Mutation>,
     /// The admin command, if any.

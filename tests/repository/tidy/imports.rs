@@ -71,7 +71,7 @@ fn cycles(files: &[(&str, &str)], root: &str) -> Vec<String> {
     let modules: BTreeSet<Module> = files.iter().map(|(name, _)| module(name)).collect();
     let mut edges: BTreeMap<Module, BTreeSet<Module>> = BTreeMap::new();
     for (name, text) in files {
-        // Tests may import anything, and the registration of extensions imports what uses it.
+        // Tests may import anything, and the registration of the readers imports what uses it.
         let from = module(name);
         if from.iter().any(|segment| segment == "tests" || segment == "extensions") {
             continue;

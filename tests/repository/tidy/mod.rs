@@ -205,11 +205,19 @@ fn dependencies(manifest: &str) -> Vec<Dependency<'_>> {
 }
 
 /// The forbidden dependencies of each crate; a trailing `*` matches any suffix.
-const FORBIDDEN: [(&str, &[&str]); 9] = [
+const FORBIDDEN: [(&str, &[&str]); 11] = [
     (
         "core",
-        &["raftlens", "raftlens-tracer", "raftlens-viz", "opentelemetry*", "tracing-opentelemetry"],
+        &[
+            "raftlens",
+            "raftlens-store-sim",
+            "raftlens-tracer",
+            "raftlens-viz",
+            "opentelemetry*",
+            "tracing-opentelemetry",
+        ],
     ),
+    ("core/sim", &["raftlens", "raftlens-analysis", "raftlens-tracer", "raftlens-viz"]),
     ("tracer", &["raftlens", "raftlens-core", "raftlens-store", "raftlens-viz", "raft", "rocksdb"]),
     (
         "tracer/openraft",
@@ -236,6 +244,7 @@ const FORBIDDEN: [(&str, &[&str]); 9] = [
         "viz/chart",
         &["raftlens", "raftlens-analysis", "raftlens-tracer", "raftlens-viz", "opentelemetry*"],
     ),
+    ("viz/layout", &["raftlens*"]),
     ("viz/graph", &["raft", "rocksdb", "opentelemetry*", "tracing*", "tokio"]),
 ];
 
@@ -361,13 +370,38 @@ fn the_example_of_the_read_path_compiles_no_analysis_and_nothing_of_the_cli() {
     }
 }
 
-/// An edit in the analysis must not recompile the layout, the source reader or their tests.
+/// An edit in the analysis or in the simulator must not recompile the store, the charts or their tests.
 #[test]
-fn the_graph_crate_does_not_depend_on_the_analysis() {
-    let manifest = fs::read_to_string(root().join("viz/graph/Cargo.toml")).unwrap();
-    let names = dependencies(&manifest).into_iter().map(|dependency| dependency.name);
-    let ours: Vec<&str> = names.filter(|name| name.starts_with("raftlens")).collect();
-    assert_eq!(ours, ["raftlens-model", "raftlens-source", "raftlens-formats"]);
+#[ignore = "medium: slow without optimization"]
+fn the_store_and_the_charts_do_not_depend_on_the_analysis_or_the_simulator_medium_test() {
+    let charts = ["layout", "render", "import", "graph", "source", "callgraph", "check"];
+    let mut cargo = std::process::Command::new(env!("CARGO"));
+    cargo.args([
+        "tree",
+        "--locked",
+        "--offline",
+        "--prefix=none",
+        "--package=raftlens-store-in-memory",
+    ]);
+    let output =
+        cargo.args(charts.map(|name| format!("--package=raftlens-{name}"))).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+
+    let tree = String::from_utf8(output.stdout).unwrap();
+    let has = |name: &str| tree.lines().any(|line| line.starts_with(name));
+    assert!(has("raftlens-store ") && has("raftlens-model "), "{tree}");
+    assert!(!has("raftlens-analysis ") && !has("raftlens-store-sim "), "{tree}");
+}
+
+/// A glob would share whatever its module makes public.
+#[test]
+fn what_a_crate_shares_is_an_explicit_list() {
+    let mut lists = rust_files();
+    lists.retain(|(name, _)| name.ends_with("/src/internal.rs"));
+    assert!(lists.len() > 10, "{}", lists.len());
+
+    lists.retain(|(_, text)| imports::paths(text).iter().any(|path| path.ends_with('*')));
+    assert_none(&Vec::from_iter(lists.into_iter().map(|(name, _)| format!("{name} has a glob"))));
 }
 
 // --- One place for each heavy library. ---
@@ -398,7 +432,7 @@ const ONE_PLACE: [(&[&str], &[&str]); 6] = [
     ),
     (&["rustls", "hyper_rustls"], &["tracer/http/src/"]),
     (&["rocksdb"], &["core/src/engine/"]),
-    (&["graphviz_rust"], &["viz/graph/src/dot/syntax.rs"]),
+    (&["graphviz_rust"], &["viz/render/src/dot/syntax.rs"]),
 ];
 
 /// Reports uses of such a library elsewhere. A crate's tests may use the libraries that they test
@@ -463,12 +497,14 @@ fn heavy_libraries_are_named_in_one_place_each_medium_test() {
 #[test]
 fn a_heavy_library_elsewhere_is_noticed() {
     let faults = place_faults(
-        "viz/graph/src/output/draw.rs",
+        "viz/render/src/output/draw.rs",
         "fn a() {\n    graphviz_rust::parse(text)\n}\n",
     );
     assert_eq!(
         faults,
-        ["viz/graph/src/output/draw.rs:2: only viz/graph/src/dot/syntax.rs may name graphviz_rust"]
+        [
+            "viz/render/src/output/draw.rs:2: only viz/render/src/dot/syntax.rs may name graphviz_rust"
+        ]
     );
     assert_eq!(place_faults("core/src/store/start.rs", "use rocksdb::DB;").len(), 1);
     assert_eq!(place_faults("src/main.rs", "use opentelemetry_sdk::Resource;").len(), 1);

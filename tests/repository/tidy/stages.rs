@@ -5,26 +5,27 @@ use super::{assert_none, rust_files};
 
 const ANALYSIS: &str = "tracer/analysis/src/";
 
-/// The top-level modules of the analysis. Each may import only those before it, and `extensions`.
+/// The top-level modules of the analysis. Each may import only those before it.
 #[rustfmt::skip]
 const STAGES: [&str; 12] = [
-    "tuning", "stats", "results", "prepare", "attribution", "requests", "detect", "report", "analysis",
-    "show", "extensions", "internal",
+    "registry", "tuning", "stats", "results", "prepare", "attribution", "requests", "detect", "report",
+    "analysis", "show", "internal",
 ];
 
 /// The code that turns an analysis into an output.
-const RENDERERS: [&str; 6] = [
+const RENDERERS: [&str; 8] = [
     "tracer/contrib/logs/src/rules/show/",
+    "tracer/contrib/services/src/text/",
     "tracer/analysis/src/show/",
+    "tracer/views/src/",
     "tracer/contrib/backends/src/forward/",
     "tracer/record/src/",
     "viz/src/",
     "src/",
 ];
 
-/// The files through which outputs name the types of the analysis, and the module that has detectors.
-const EXPORTS: [&str; 4] =
-    ["analysis/breakdown.rs", "analysis/figures.rs", "analysis/inputs.rs", "analysis/spans.rs"];
+/// The file whose types outputs read, and the one that runs the detectors for a backend.
+const BREAKDOWN: &str = "analysis/breakdown.rs";
 const BACKEND: &str = "analysis/backend.rs";
 
 /// The code that may use `analysis::backend`: it runs the analysis on a sample, and renders nothing.
@@ -81,14 +82,15 @@ fn exported_detectors<'a>(name: &str, text: &'a str) -> Vec<&'a str> {
         return Vec::new();
     }
 
-    let is_export = |line: &&str| line.starts_with("pub") || EXPORTS.contains(&file);
+    let is_export = |line: &&str| line.starts_with("pub") || file == BREAKDOWN;
     let has_detector = |line: &&str| line.contains("detect::") || line.contains("backend::");
     text.lines().filter(is_export).filter(has_detector).collect()
 }
 
 fn may_import(name: &str, path: &str) -> bool {
     if path.contains("analysis::backend") {
-        return BACKENDS.iter().any(|backend| name.starts_with(backend));
+        return name.ends_with("/internal.rs")
+            || BACKENDS.iter().any(|backend| name.starts_with(backend));
     }
 
     let Some(file) = name.strip_prefix(ANALYSIS) else {
@@ -105,9 +107,6 @@ fn may_import(name: &str, path: &str) -> bool {
     let Some(target) = path.strip_prefix("crate::").and_then(|rest| rest.split("::").next()) else {
         return true;
     };
-    if target == "extensions" {
-        return true;
-    }
 
     let own = file.split(['/', '.']).next().unwrap_or(file);
     let mut allowed = STAGES.into_iter().rev().skip_while(|stage| *stage != own);
@@ -127,18 +126,19 @@ fn stages_import_in_one_direction_and_outputs_only_render_medium_test() {
 fn each_kind_of_violation_is_noticed() {
     for (name, text) in [
         ("tracer/analysis/src/attribution/x.rs", "use crate::detect::raft::verdict::ReadBaseline;"),
+        ("tracer/analysis/src/attribution/x.rs", "use crate::analysis::extensions::logs;"),
         ("tracer/analysis/src/attribution/mod.rs", "use super::detect::raft;"),
         ("tracer/analysis/src/show/x.rs", "use crate::detect::raft::verdict::explain_traced;"),
         (
             "tracer/analysis/src/show/x.rs",
             "use crate::attribution::raft::attribution::{Share, attribute};",
         ),
-        ("tracer/analysis/src/analysis/figures.rs", "pub use crate::detect::totals::Totals;"),
+        ("tracer/analysis/src/analysis/options.rs", "pub use crate::detect::totals::Totals;"),
         ("tracer/analysis/src/analysis/breakdown.rs", "use crate::detect::totals::Totals;"),
         ("tracer/analysis/src/analysis/mod.rs", "pub(crate) use crate::detect::totals::Totals;"),
         ("tracer/analysis/src/show/x.rs", "use crate::analysis::backend::Totals;"),
         ("src/cmd/slow/x.rs", "use raftlens_tracer::analysis::{Analysis, backend::Totals};"),
-        ("viz/src/page/x.rs", "use raftlens_tracer::internal::detect::totals::Totals;"),
+        ("viz/src/page/x.rs", "use raftlens_analysis::internal::detect::Totals;"),
         ("src/cmd/slow/x.rs", "fn f() { LogReport::new(reads, writes); }"),
     ] {
         assert!(!faults(name, text).is_empty(), "{name}: {text}");

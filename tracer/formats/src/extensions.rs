@@ -123,7 +123,7 @@ impl Feature {
 }
 
 /// Returns the end of a message on a rejected input: the features that this build lacks, if any.
-pub fn missing_features() -> String {
+pub(crate) fn missing_features() -> String {
     let missing = Feature::ALL.into_iter().filter(|it| it.extension().is_none());
     let missing = Vec::from_iter(missing.map(Feature::describe));
     if missing.is_empty() {

@@ -15,7 +15,7 @@ use foldhash::fast::RandomState;
 use crate::ArcStr;
 
 /// The placeholder for an id.
-pub const ID: &str = "*";
+pub(crate) const ID: &str = "*";
 /// The start of a redacted token. Its fingerprint follows.
 pub(crate) const REDACTED_TOKEN: &str = "REDACTED-";
 /// Maximum number of distinct names counted per operation.

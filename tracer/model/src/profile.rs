@@ -23,7 +23,7 @@ use crate::assemble::Assembly;
 use crate::conventions::LINK_KIND;
 use crate::fingerprint::Fingerprinter;
 use crate::operation_names::shape;
-pub use crate::slices::{CATEGORY, TASK, THREAD, lane_of, may_be_poll, module_of};
+pub use crate::slices::{CATEGORY, TASK, THREAD, lane_of, module_of};
 use crate::view::recorded::BUSY;
 use crate::view::{Key, SpanView};
 use crate::{
@@ -60,7 +60,7 @@ pub struct Awaited {
 }
 
 /// Whether spans are the steps of a program's threads, without clients, servers or Raft stores.
-pub fn has_only_threads(traces: &TraceSet) -> bool {
+pub(crate) fn has_only_threads(traces: &TraceSet) -> bool {
     let is_step = |span: &Span| {
         matches!(span.kind, SpanKind::Internal | SpanKind::Unspecified) && !span.has(Key::Store)
     };

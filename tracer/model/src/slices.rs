@@ -17,7 +17,7 @@ pub fn module_of(span: &Span) -> Option<&str> {
 
 /// Whether a span may be one poll of a future. In its threaded style, tracing-chrome writes a slice
 /// each time that a span is entered.
-pub fn may_be_poll(span: &Span) -> bool {
+pub(crate) fn may_be_poll(span: &Span) -> bool {
     module_of(span).is_some() && span.attribute(TASK).is_none()
 }
 

@@ -17,7 +17,7 @@ pub struct Export {
 
 impl Export {
     /// Starts the export of the run that `definition`, such as its script, tells apart from others.
-    pub(super) fn new(definition: &str) -> Export {
+    pub fn new(definition: &str) -> Export {
         // FNV-1a, which unlike the standard hasher is the same in every build.
         let hash = definition.bytes().fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
             (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
@@ -25,7 +25,8 @@ impl Export {
         Export { hash, clients: HashMap::new() }
     }
 
-    pub(super) fn prepare(&mut self, mut batch: TraceSet) -> TraceSet {
+    /// Returns a batch as the file has it.
+    pub fn prepare(&mut self, mut batch: TraceSet) -> TraceSet {
         self.remove_clients(&mut batch);
         self.make_ids_distinct(&mut batch);
         batch

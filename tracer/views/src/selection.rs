@@ -8,7 +8,7 @@ use raftlens_analysis::{Analysis, Class, Options, Request};
 use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
-pub use super::export::Annotator;
+pub(crate) use super::export::Annotator;
 
 /// The number of normal requests among which the typical ones are chosen. It is less than an analysis
 /// retains of a large input, so the choice does not depend on the window.

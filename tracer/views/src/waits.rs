@@ -7,7 +7,6 @@ use raftlens_analysis::internal::stats::periods::length;
 use raftlens_model::WaitState;
 use raftlens_model::internal::duration::write_duration;
 
-pub use crate::statement_rows::add_statement_rows;
 pub use raftlens_analysis::internal::results::mode_label;
 
 /// All the time that a request spent in one kind of wait.
@@ -72,7 +71,7 @@ pub(super) fn name(state: WaitState, read: &Attribution) -> &'static str {
 }
 
 /// Returns `read`, `scan` or `write`.
-pub fn noun(read: &Attribution) -> &'static str {
+pub(crate) fn noun(read: &Attribution) -> &'static str {
     match read.facts.asked {
         _ if read.facts.is_write() => "write",
         ReadKind::Scan => "scan",

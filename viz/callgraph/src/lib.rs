@@ -14,6 +14,20 @@
 //! [`flow_graph`] draws every call. [`SourceModel::call_flow`] draws a selective chart with notes,
 //! branches, data and hand-offs.
 //!
+//! A [`SourceModel`] also gives a chart of spans its words:
+//!
+//! ```no_run
+//! # mod raftlens_tracer { pub use raftlens_formats as format; }
+//! # mod raftlens_viz { pub use {raftlens_callgraph as from_source, raftlens_graph::FlowGraph}; }
+//! use raftlens_viz::FlowGraph;
+//! use raftlens_viz::from_source::SourceModel;
+//!
+//! let traces = raftlens_tracer::format::read(&std::fs::read("spans.json")?[..])?.traces;
+//! let source = SourceModel::read(&["src".into()])?.into();
+//! let graph = FlowGraph::call_flow_with_source(&traces, &source, &Default::default())?;
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! Calls are resolved with types inferred from syntax: annotations, constructors, fields,
 //! signatures and generic bounds. Nothing is guessed silently: a call resolved to the only function
 //! of that name is flagged ([`Call::is_by_name`]), all other such calls are listed in

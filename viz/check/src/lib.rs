@@ -35,7 +35,7 @@ mod verdicts;
 
 use evidence::code::is_same_file;
 use evidence::{Evidence, Run};
-use findings::{Findings, Remark};
+use findings::Findings;
 use model::WrittenChart;
 use names::{code_name, last_segment};
 use picture::mark;

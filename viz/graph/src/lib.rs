@@ -27,10 +27,12 @@
 
 #![forbid(unsafe_code)]
 
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod call_tree;
 mod collapse;
 mod compare;
 mod flow_graph;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod from_spans;
 #[doc(hidden)]
 pub mod internal;

@@ -6,9 +6,7 @@ use std::fmt;
 use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
-pub use raftlens_render::internal::{
-    CallWords, DrawnWords, Queue, QueueEnd, State, StepWords, Term, TermKind,
-};
+pub use raftlens_render::internal::{CallWords, State, StepWords};
 
 /// The Rust source of a traced program, for [`FlowGraph::call_flow_with_source`](crate::FlowGraph::call_flow_with_source).
 ///

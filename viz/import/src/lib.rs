@@ -19,6 +19,8 @@ mod from_dot;
 #[doc(hidden)]
 pub mod internal;
 #[cfg(feature = "markdown")]
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod mermaid;
+#[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod parse;
 mod preprocess;

@@ -3,7 +3,8 @@
 
 use super::geometry::{Placed, SizedGraph};
 use super::labels;
-use super::{Layout, LayoutError, layered, validate};
+use super::layered;
+use crate::engine::{Layout, LayoutError, validate};
 
 /// The built-in layered (Sugiyama) layout engine.
 #[derive(Clone, Copy, Debug, Default)]

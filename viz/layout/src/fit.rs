@@ -1,7 +1,8 @@
 //! Chooses the rank direction when none is specified: left to right, or top to bottom if that fits
 //! a screen better.
 
-use super::{Direction, Layout, LayoutError, Placed, Size, SizedGraph};
+use crate::engine::{Layout, LayoutError};
+use crate::geometry::{Direction, Placed, Size, SizedGraph};
 
 /// Screen width in points, and its aspect ratio.
 const SCREEN_WIDTH: f64 = 1_600.0;
@@ -82,7 +83,8 @@ fn mirror(placed: &mut Placed) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Embedded, SizedEdge, SizedNode};
+    use crate::embedded::Embedded;
+    use crate::geometry::{SizedEdge, SizedNode};
 
     /// A chain of `depth` nodes, with `fan_out` nodes beside the last one.
     fn graph(depth: usize, fan_out: usize) -> SizedGraph {

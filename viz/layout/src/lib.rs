@@ -29,19 +29,3 @@ mod quality;
 mod reading_order;
 mod rounding;
 mod verify;
-
-use crate::geometry::{
-    Direction, EdgeHints, Hints, Outline, Placed, PlacedEdge, Point, RankKind, Rect, Side, Size,
-    SizedCluster, SizedEdge, SizedGraph, SizedNode, SizedPort, Splines,
-};
-use channels::{separate_edges, widen_gaps};
-use embedded::Embedded;
-use engine::validate;
-use engine::{Layout, LayoutError};
-use fit::place_to_fit;
-use indented::Indented;
-use json::layout_json;
-use quality::{Quality, quality};
-use rounding::Corner;
-use rounding::corners;
-use verify::layout_violations;

@@ -9,7 +9,9 @@ use super::geometry::SizedGraph;
 /// A node or cluster, as a child of some level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Child {
+    /// A node, by its index.
     Node(usize),
+    /// A cluster, by its index.
     Cluster(usize),
 }
 

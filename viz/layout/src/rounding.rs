@@ -23,8 +23,11 @@ const MERGE_DISTANCE: f64 = 0.25;
 /// A corner drawn as the quadratic curve from `enter` to `leave` with its control point in `at`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Corner {
+    /// Where the curve leaves the incoming segment.
     pub enter: Point,
+    /// The corner of the polyline.
     pub at: Point,
+    /// Where the curve joins the outgoing segment.
     pub leave: Point,
 }
 

@@ -109,7 +109,7 @@ pub fn is_test_double(name: &str) -> bool {
 }
 
 /// Whether a macro of this name logs, formats, asserts or builds an error.
-pub fn is_diagnostic_macro(name: &str) -> bool {
+pub(crate) fn is_diagnostic_macro(name: &str) -> bool {
     const WORDS: [&str; 26] = [
         "trace",
         "debug",
@@ -247,7 +247,7 @@ pub fn is_storage(owner: Option<&str>, function: &str) -> bool {
 }
 
 /// Whether a method of this name adds to a collection.
-pub fn is_insertion(method: &str) -> bool {
+pub(crate) fn is_insertion(method: &str) -> bool {
     method.split('_').any(|word| matches!(word, "push" | "insert" | "extend" | "append" | "put"))
 }
 

@@ -4,8 +4,8 @@
 //! inputs -> prepare -> attribution -> detect -> report = Analysis -> text, JSON, pictures, page, exports
 //! ```
 
-pub mod backend;
-pub mod breakdown;
+pub(crate) mod backend;
+pub(crate) mod breakdown;
 pub(crate) mod choice;
 mod excerpt;
 pub(crate) mod extensions;
@@ -13,10 +13,10 @@ pub(crate) mod index;
 mod intake;
 pub(crate) mod missing_stages;
 pub(crate) mod one_trace;
-pub mod options;
-pub mod pipeline;
+pub(crate) mod options;
+pub(crate) mod pipeline;
 pub(crate) mod replay;
-pub mod rounds;
+pub(crate) mod rounds;
 pub(crate) mod single_pass;
 mod slow_rule;
 mod summarize;
@@ -40,8 +40,6 @@ use crate::report;
 use crate::results::logs::LogReport;
 use crate::results::report::Scope;
 use crate::stats::regression_gate::WorseThan;
-
-pub use raftlens_model::WaitState;
 
 pub use crate::prepare::filter::Filter;
 pub use crate::prepare::inputs::{Input, InputError};

@@ -9,7 +9,6 @@ use crate::attribution::raft::facts::Facts;
 use crate::prepare::window::linked_traces::LinkedTracePart;
 use crate::registry::registered;
 use crate::results::cause::Cause;
-use crate::results::wait_labels::wait_label;
 
 /// The waits of logged requests.
 #[allow(unused_variables, reason = "the names of the parameters document the defaults")]

@@ -10,17 +10,17 @@
 //! request add up to its latency, so budgets add up too. They are facts, and name no cause.
 
 pub(crate) mod awaited;
-pub mod capabilities;
-pub mod critical_path;
+pub(crate) mod capabilities;
+pub(crate) mod critical_path;
 pub(crate) mod extensions;
-pub mod one_way_tasks;
-pub mod path_breakdown;
-pub mod problems;
-pub mod raft;
+pub(crate) mod one_way_tasks;
+pub(crate) mod path_breakdown;
+pub(crate) mod problems;
+pub(crate) mod raft;
 pub(crate) mod slack;
 pub(crate) mod stacks;
-pub mod timeline;
-pub mod what_if;
+pub(crate) mod timeline;
+pub(crate) mod what_if;
 
 use raftlens_model::{SpanId, TraceId};
 

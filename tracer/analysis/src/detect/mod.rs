@@ -12,8 +12,8 @@
 //! replaces the result of another: all findings go to the ranking of the next stage.
 
 pub(crate) mod extensions;
-pub mod paths;
-pub mod raft;
+pub(crate) mod paths;
+pub(crate) mod raft;
 pub(crate) mod retention;
-pub mod store;
-pub mod totals;
+pub(crate) mod store;
+pub(crate) mod totals;

@@ -8,22 +8,22 @@
 //! Sorting the whole input would be simpler, but needs memory for all of it. Exporters write the spans of
 //! a trace close together, so a bounded window suffices, and counts what did not fit.
 
-pub mod attributes;
-pub mod called_systems;
-pub mod clocks;
+pub(crate) mod attributes;
+pub(crate) mod called_systems;
+pub(crate) mod clocks;
 pub(crate) mod corrections;
-pub mod defects;
+pub(crate) mod defects;
 pub(crate) mod filter;
 pub(crate) mod inputs;
 pub(crate) mod mapping;
 pub(crate) mod modules;
-pub mod names;
+pub(crate) mod names;
 pub(crate) mod node_records;
-pub mod period;
+pub(crate) mod period;
 pub(crate) mod processes;
 pub(crate) mod request_spans;
 pub(crate) mod roles;
 pub(crate) mod stored;
 pub(crate) mod trace_query;
-pub mod wanted;
-pub mod window;
+pub(crate) mod wanted;
+pub(crate) mod window;

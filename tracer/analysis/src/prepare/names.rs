@@ -5,7 +5,7 @@ use raftlens_model::internal::view::{SpanSet, SpanView as _};
 
 use crate::results::finding::Component;
 
-pub use raftlens_model::internal::operation::operation_of;
+pub(crate) use raftlens_model::internal::operation::operation_of;
 
 /// Returns the service name of a resource; empty if it has none.
 pub fn service_of<S: SpanSet>(spans: &S, resource: u32) -> &str {

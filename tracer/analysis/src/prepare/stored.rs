@@ -6,7 +6,7 @@
 //! last also have the whole report as JSON. Strings survive every trace format, and a long one is split
 //! into [`parts`]. They are redacted with their spans, by `redact/stored.rs` of the model.
 //!
-//! `show/export.rs` writes them, and `report/exports.rs` decides how much of them still applies.
+//! `raftlens-views` writes them, and `report/exports.rs` decides how much of them still applies.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};

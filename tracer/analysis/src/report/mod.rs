@@ -6,7 +6,7 @@
 //! Every source of evidence adds to the report, and none replaces another. Choosing the "best" source
 //! would be simpler, but one healthy log line could then hide the fault in a million spans.
 
-pub mod catalog;
+pub(crate) mod catalog;
 mod causes;
 pub(crate) mod exports;
 pub(crate) mod extensions;

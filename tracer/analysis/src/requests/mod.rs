@@ -4,7 +4,7 @@
 //! they cannot be in `results/`, which uses no stage.
 
 pub(crate) mod chain;
-pub mod explanation;
+pub(crate) mod explanation;
 pub(crate) mod holdup;
-pub mod reasons;
-pub mod request;
+pub(crate) mod reasons;
+pub(crate) mod request;

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use raftlens_model::TraceId;
 
-pub use raftlens_model::internal::duration::write_duration as duration;
+pub(crate) use raftlens_model::internal::duration::write_duration as duration;
 
 const NS_PER_S: u64 = 1_000_000_000;
 const S_PER_DAY: u64 = 86_400;
@@ -76,7 +76,7 @@ pub fn whole_percent(percent: u64, part: u64) -> String {
 }
 
 /// Two durations and their relative change: `159 ms -> 247 ms (+55%)`.
-pub fn change(before_ns: u64, after_ns: u64) -> String {
+pub(crate) fn change(before_ns: u64, after_ns: u64) -> String {
     let (before, after) = (duration(before_ns), duration(after_ns));
     if before_ns == 0 {
         return format!("{before} -> {after}");

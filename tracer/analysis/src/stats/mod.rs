@@ -1,16 +1,16 @@
 //! Statistics that know nothing of spans: bursts, medians and significance tests.
 
-pub mod bursts;
+pub(crate) mod bursts;
 pub(crate) mod outcomes;
 pub(crate) mod peaks;
-pub mod periods;
+pub(crate) mod periods;
 pub(crate) mod regression_gate;
-pub mod significance;
+pub(crate) mod significance;
 
 use raftlens_model::{SpanId, TraceId};
 
 /// Returns the median; of two middle values, the larger.
-pub fn median(mut values: Vec<u64>) -> Option<u64> {
+pub(crate) fn median(mut values: Vec<u64>) -> Option<u64> {
     let middle = values.len() / 2;
     (!values.is_empty()).then(|| *values.select_nth_unstable(middle).1)
 }

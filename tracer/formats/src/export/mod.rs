@@ -6,7 +6,7 @@
 mod atomic_file;
 pub(crate) mod grouping;
 pub(crate) mod otlp_protobuf;
-pub mod rotating_files;
+pub(crate) mod rotating_files;
 #[cfg_attr(not(feature = "full"), path = "temporary_std.rs")]
 mod temporary;
 

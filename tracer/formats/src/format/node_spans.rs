@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::{mem, ptr};
 
-pub use raftlens_model::conventions::is_of_log;
+pub(crate) use raftlens_model::conventions::is_of_log;
 use raftlens_model::conventions::{SERVICE_NAME, SOURCE};
 use raftlens_model::internal::static_interner::intern_static;
 use raftlens_model::{ArcStr, Attribute, Resource, Span, TraceSet, Value, find};

@@ -9,7 +9,7 @@
 //! One sweep over the start times counts, for each operation, the root spans that each step encloses.
 //! `orphans` places the spans whose parent was recorded, but is not in the input.
 
-pub mod orphans;
+pub(crate) mod orphans;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};

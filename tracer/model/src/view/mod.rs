@@ -10,20 +10,20 @@ mod gaps;
 mod integers;
 mod keys;
 mod levels;
-pub mod polls;
-pub mod quorum;
-pub mod recorded;
+pub(crate) mod polls;
+pub(crate) mod quorum;
+pub(crate) mod recorded;
 mod status;
-pub mod store_facts;
+pub(crate) mod store_facts;
 mod streams;
-pub mod targets;
+pub(crate) mod targets;
 
 pub use failure::failure_of;
 pub use gaps::Gap;
 pub use gaps::longest_gap;
 pub use integers::{integer, parse_integer};
 pub use keys::Key;
-pub use levels::{LoggedProblem, logged_problem, masked_warnings};
+pub use levels::{logged_problem, masked_warnings};
 pub use recorded::Sampling;
 pub use status::{GRPC_CODES, ResponseCode};
 

@@ -48,14 +48,14 @@
 use raftlens_http::Url;
 
 mod browser;
-pub mod client;
+pub(crate) mod client;
 mod error;
 mod export;
 mod export_error;
-pub mod gather;
-pub mod http;
+pub(crate) mod gather;
+pub(crate) mod http;
 mod query;
-pub mod time;
+pub(crate) mod time;
 
 pub use client::Fetched;
 pub use error::LiveError;

@@ -7,7 +7,7 @@ use hyper::body::Bytes;
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 
 use super::Signal;
-pub use crate::otlp::Encoding;
+pub(crate) use crate::otlp::Encoding;
 
 /// An export request to forward.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -26,8 +26,8 @@ const MAX_QUEUED: usize = 16_384;
 /// ```no_run
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let recorded = raftlens_record::model::TraceSet::default();
-/// use raftlens_analysis::internal::show::jaeger_export::jaeger_export;
 /// use raftlens_record::Destination;
+/// use raftlens_views::internal::jaeger_export::jaeger_export;
 ///
 /// if let Some(jaeger) = Destination::find(Some("http://127.0.0.1:4318"))? {
 ///     jaeger.send(&jaeger_export(&recorded).traces)?;
@@ -61,7 +61,7 @@ impl Destination {
     }
 
     /// Sends the traces, each span under its own service, and blocks until all are delivered. Links
-    /// that would break a viewer are [removed](raftlens_analysis::internal::show::viewer::hide_ambiguous_links) first.
+    /// that would break a viewer are [removed](raftlens_views::internal::viewer::hide_ambiguous_links) first.
     ///
     /// # Errors
     ///

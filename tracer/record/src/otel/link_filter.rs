@@ -1,7 +1,7 @@
 //! Hides links that would break a viewer during export.
 //!
 //! A program may link a request to the work that served it, which the Jaeger UI would take for the
-//! request's parent (see [`viewer`](raftlens_analysis::internal::show::viewer)). Spans are exported as they
+//! request's parent (see [`viewer`](raftlens_views::internal::viewer)). Spans are exported as they
 //! end, so a link is known to point at a later span only if that span has already ended, as a
 //! response has. The start times of recent spans are cached for this check.
 

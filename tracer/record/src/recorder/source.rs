@@ -6,7 +6,6 @@
 use std::any::Any;
 use std::sync::Arc;
 
-pub use raftlens_formats::internal::export::encode_otlp_protobuf;
 use raftlens_model::TraceSet;
 
 use crate::recorder::timer::Clock;

@@ -26,11 +26,9 @@ use super::request_view::wording::capitalized;
 
 pub use list::{IncidentList, Listed};
 pub use measure::{call_time_ns, plotted_part};
-pub use model::{Dot, Incident, Lane, Mark, MarkKind, Overview, OverviewPlot, Requests};
+pub use model::{Incident, Lane, Mark, MarkKind, Overview, OverviewPlot, Requests};
 pub use rows::ChangeRow;
 pub use rows::change_rows;
-
-pub use raftlens_analysis::internal::results::{LatencyChange, MemberCurve, SignalPlot};
 
 /// Maximum number of lanes that are not at fault: a Raft group of seven, and its links.
 const MAX_OTHER_LANES: usize = 12;

@@ -55,7 +55,6 @@ use builder::{Services, TraceBuilder};
 use owners::Owners;
 
 pub(crate) use bar_facts::{AckOrder, BarFacts, BarKind};
-pub use raftlens_analysis::internal::results::wait_label;
 pub(crate) use round::queued_from;
 
 /// The attribute of a slow request that has the row of its cause in the table of `raftlens slow`.
@@ -109,9 +108,9 @@ impl JaegerExport {
 /// embedded spans.
 ///
 /// ```
-/// # let file = include_bytes!("../../../../../tests/fuzz/seeds/otlp_lines/three.jsonl");
-/// # mod raftlens_tracer { pub use {raftlens_analysis::internal::show::*, raftlens_formats::internal::format}; }
-/// use raftlens_tracer::{format, jaeger_export::jaeger_export, viewer};
+/// # let file = include_bytes!("../../../../tests/fuzz/seeds/otlp_lines/three.jsonl");
+/// use raftlens_formats as format;
+/// use raftlens_views::internal::{jaeger_export::jaeger_export, viewer};
 ///
 /// let recorded = format::read(&file[..])?.traces;
 /// let view = jaeger_export(&recorded);

@@ -10,8 +10,6 @@ use raftlens_model::{Attribute, Span, WaitState};
 
 use super::builder::text;
 
-pub use raftlens_analysis::internal::results::wait_label;
-
 /// Names the root span of a read or write. Viewers search, group and compare traces by span name, so the
 /// name has nothing that differs between two reads.
 pub(super) fn root_name<'a>(recorded: &'a Span, facts: &Facts) -> &'a str {

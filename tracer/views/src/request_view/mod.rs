@@ -19,7 +19,7 @@ mod select;
 mod service;
 mod store;
 mod waterfall;
-pub mod wording;
+pub(crate) mod wording;
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -38,7 +38,7 @@ use rows::span_tree;
 pub use elements::{
     Activation, ActivationKind, Emphasis, Label, Lifeline, Loop, Message, MessageKind,
 };
-pub use raftlens_analysis::internal::attribution::NodeWork;
+pub(crate) use raftlens_analysis::internal::attribution::NodeWork;
 pub(crate) use service::locate;
 
 /// Maximum number of lifelines; more leave no room for labels on a screen.

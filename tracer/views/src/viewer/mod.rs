@@ -18,4 +18,3 @@ mod links;
 pub use check::{DisplayError, Fault, check};
 pub use links::hide_ambiguous_links;
 pub use links::with_links;
-pub use raftlens_formats::internal::parents::Parents;

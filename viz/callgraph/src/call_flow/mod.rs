@@ -26,7 +26,7 @@ mod options;
 mod path_times;
 mod patterns;
 mod program;
-pub mod recipe;
+pub(crate) mod recipe;
 mod relevance;
 mod render;
 mod search;
@@ -45,7 +45,6 @@ use std::path::PathBuf;
 
 use raftlens_graph::FlowGraph;
 use raftlens_graph::internal::similar_names;
-use raftlens_render::internal::StatedEdge;
 use raftlens_source::internal::outline::{Outlines, Step, StepContext, StepKind};
 use raftlens_source::{CallKind, Features, SourceError};
 
@@ -62,7 +61,7 @@ pub(super) use options::{HiddenEdge, OptionEmphasis};
 /// A [`SourceGraph`] together with the branches, closures and comments that a chart needs.
 ///
 /// ```no_run
-/// # use raftlens_graph as raftlens_viz;
+/// # mod raftlens_viz { pub use {raftlens_callgraph as from_source, raftlens_graph::draw}; }
 /// use raftlens_viz::from_source::{CallFlowOptions, SourceModel};
 ///
 /// let model = SourceModel::read(&["core/src".into()])?;

@@ -11,7 +11,7 @@ mod fix;
 
 use std::fmt;
 
-pub use fix::{Fixed, fix};
+pub use fix::fix;
 
 /// Options of a chart check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

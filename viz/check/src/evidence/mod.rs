@@ -9,7 +9,7 @@ mod rename;
 pub(crate) mod run;
 mod unread;
 
-pub use run::Run;
+pub(crate) use run::Run;
 
 use std::path::PathBuf;
 

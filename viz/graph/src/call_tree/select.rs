@@ -7,8 +7,6 @@ use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap};
 use std::ops::RangeInclusive;
 
-pub use raftlens_render::internal::DEFAULT_MAX_NODES;
-
 /// The number of further calls that may not fit before a chart counts as full. The value is a choice.
 const MAX_REFUSALS: usize = 16;
 

@@ -17,7 +17,7 @@ use shift::shift;
 
 use crate::FlowGraph;
 
-pub use shift::Shift;
+pub(crate) use shift::Shift;
 
 /// Minimum reported change, as a fraction of the previous median.
 pub(crate) const MIN_RELATIVE_CHANGE: f64 = 0.10;

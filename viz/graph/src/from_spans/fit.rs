@@ -58,19 +58,7 @@ impl FlowGraph {
     /// comments as notes, the condition of a call that only some callers make, and the queue of a hand-off.
     /// It adds no call. [`warnings`](Self::warnings) counts the spans that the source has no place for.
     ///
-    /// ```no_run
-    /// # #[cfg(feature = "source")] {
-    /// # mod raftlens_tracer { pub use raftlens_formats as format; }
-    /// # use raftlens_graph as raftlens_viz;
-    /// use raftlens_viz::FlowGraph;
-    /// use raftlens_viz::from_source::SourceModel;
-    ///
-    /// let traces = raftlens_tracer::format::read(&std::fs::read("spans.json")?[..])?.traces;
-    /// let source = SourceModel::read(&["src".into()])?.into();
-    /// let graph = FlowGraph::call_flow_with_source(&traces, &source, &Default::default())?;
-    /// # }
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
+    /// `raftlens_viz::from_source` has an example.
     ///
     /// # Errors
     /// Fails if there are no spans, or `options` excludes all of them.

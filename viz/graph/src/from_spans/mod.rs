@@ -20,8 +20,8 @@
 //! | add an author's notes, names and groups | `edits.rs` |
 //! | list the drawn calls, for `check` | `drawn_calls.rs` |
 //!
-//! `layout/columns/` then places its nodes, or `layout/indented/` if an author asks for that. The tests
-//! are in `tests/drawing/spans/`.
+//! `raftlens-layout` then places its nodes in `columns/`, or in `indented/` if an author asks for that. The
+//! tests are in `tests/drawing/spans/`.
 
 mod bodies;
 mod contexts;
@@ -41,9 +41,10 @@ pub(crate) mod sites;
 mod source_words;
 mod steps;
 
+pub(crate) use contexts::Fold;
 pub use contexts::Operation;
 pub use contexts::RecordedCall;
-pub use contexts::{ContextId, ContextTree, Fold, RunningTree, SpanContexts, is_tail_sampled};
+pub use contexts::{ContextId, ContextTree, RunningTree, SpanContexts, is_tail_sampled};
 pub use edits::{Edits, StepError};
 pub use growth::{Limits, TreeChart};
 pub use name_index::NameIndex;

@@ -1,7 +1,7 @@
 //! Hostile names in every field of a graph: the SVG must be well-formed and have no executable
 //! content.
 
-use raftlens_graph::{DrawOptions, EdgeKind, FlowEdge, FlowGraph, FlowNode, Heat, NodeKind, draw};
+use raftlens_graph::{DrawOptions, Heat, draw};
 
 use crate::labelled::labelled;
 

@@ -145,7 +145,6 @@ fn edge_warnings(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
 
     #[test]
     fn colour_lists_and_cell_sizes_are_reported() {

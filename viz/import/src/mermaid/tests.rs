@@ -1,6 +1,5 @@
 //! Tests of the Mermaid reader.
 
-use raftlens_render::internal::Flowchart;
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 

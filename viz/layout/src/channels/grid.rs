@@ -5,8 +5,8 @@
 use std::ops::RangeInclusive;
 
 use super::{grown, samples};
+use crate::geometry::{Placed, Point, Rect, SizedGraph};
 use crate::labels::title_rect;
-use crate::{Placed, Point, Rect, SizedGraph};
 
 /// Distance between two tracks, in points: about the width of an arrowhead.
 pub(super) const PITCH: f64 = 6.0;

@@ -2,8 +2,8 @@
 
 use super::grid::PITCH;
 use super::{grown, samples};
+use crate::geometry::{Placed, Point, Rect, Size, SizedGraph};
 use crate::labels::title_rect;
-use crate::{Placed, Point, Rect, Size, SizedGraph};
 
 /// What a position costs for each thing that the label would cover, set by hand in that order of harm.
 const TEXT_COST: f64 = 1_000.0;

@@ -10,7 +10,7 @@ mod search;
 
 use std::collections::HashMap;
 
-use super::{Placed, Point, Rect, SizedGraph};
+use crate::geometry::{Placed, Point, Rect, SizedGraph};
 use grid::{ChannelGrid, PITCH};
 use search::Router;
 

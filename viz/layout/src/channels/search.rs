@@ -8,7 +8,7 @@ use std::collections::{BinaryHeap, HashMap};
 
 use super::grid::{ChannelGrid, HORIZONTAL, PITCH, VERTICAL};
 use super::{grown, samples};
-use crate::{Placed, Point, Rect, SizedGraph};
+use crate::geometry::{Placed, Point, Rect, SizedGraph};
 
 /// Costs in points of length, set by hand like those of the grid.
 const BEND_COST: f32 = 16.0;

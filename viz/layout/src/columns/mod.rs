@@ -17,8 +17,9 @@ mod grid;
 mod rows;
 mod tree;
 
+use super::channels;
 use super::geometry::{Placed, Size, SizedGraph};
-use super::{LayoutError, channels, validate};
+use crate::engine::{LayoutError, validate};
 pub use grid::ColumnGrid;
 pub use grid::limit_columns;
 use tree::Tree;

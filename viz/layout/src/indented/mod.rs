@@ -15,7 +15,7 @@ mod draft;
 mod lanes;
 
 use super::geometry::{Placed, Size, SizedGraph};
-use super::{Layout, LayoutError, validate};
+use crate::engine::{Layout, LayoutError, validate};
 use draft::Draft;
 use lanes::IndentedLanes;
 

@@ -128,7 +128,7 @@ fn rows(sizes: &[Size], limit: f64) -> (Vec<(f64, f64)>, Size) {
 mod tests {
     use super::*;
     use crate::geometry::PlacedEdge;
-    use crate::{Point, Rect};
+    use crate::geometry::{Point, Rect};
 
     fn component(width: f64, height: f64, nodes: &[Rect]) -> Placed {
         Placed { size: Size { width, height }, nodes: nodes.to_vec(), ..Placed::default() }

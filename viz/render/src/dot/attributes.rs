@@ -17,7 +17,7 @@ use crate::graph::text::wrap_at_spaces;
 /// The width of a dotted edge, in points. Graphviz leaves five points between dots, so thin ones vanish.
 const DOTTED_WIDTH: &str = "2.2";
 
-/// Whether a tree has all that it says in the labels of its DOT, so that `input/from_dot/call_tree.rs` can restore it.
+/// Whether a tree has all that it says in the labels of its DOT, so that `raftlens-import` can restore it.
 pub(super) fn is_restorable(graph: &Flowchart) -> bool {
     graph.is_tree() && graph.annotations.is_for_column()
 }

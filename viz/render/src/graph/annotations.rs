@@ -70,7 +70,9 @@ pub struct NamedCall(pub String, pub String);
 #[derive(Clone, Debug, Default, PartialEq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub struct DrawnCalls {
+    /// The calls that have an edge.
     pub drawn: BTreeSet<NamedCall>,
+    /// All calls in the spans.
     pub recorded: BTreeSet<NamedCall>,
     /// What the source says about each drawn call and its callee.
     #[cfg_attr(feature = "serde", serde(default, skip_serializing_if = "BTreeSet::is_empty"))]

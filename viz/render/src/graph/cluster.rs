@@ -33,10 +33,12 @@ pub struct Frames {
     pub labels: HashMap<EdgeId, FramedLabel>,
 }
 
-/// The lines of a call's whole condition, and those of the part that no frame around it states.
+/// The lines of a call's condition.
 #[derive(Clone, Debug)]
 pub struct FramedLabel {
+    /// All of it.
     pub whole: Vec<String>,
+    /// The part that no frame around the call states.
     pub rest: Vec<String>,
 }
 

@@ -17,7 +17,7 @@ use crate::graph::collapsed_group::CollapsedGroup;
 use crate::graph::emphasis::Emphasis;
 use crate::graph::timings::Timings;
 
-pub use crate::graph::cluster::Cluster;
+pub(crate) use crate::graph::cluster::Cluster;
 pub(crate) use crate::graph::cluster::ClusterMembers;
 pub use crate::graph::edge::{EdgeKind, FlowEdge};
 pub use crate::graph::node::{FlowNode, NodeKind, Tone};

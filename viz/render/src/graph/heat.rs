@@ -82,6 +82,7 @@ pub struct HeatMap {
 }
 
 impl HeatMap {
+    /// Computes the shades of a chart for a metric.
     pub fn new(graph: &Flowchart, heat: Heat) -> HeatMap {
         let is_omitted = graph.annotations.omits_times && heat != Heat::Count;
         let heat = if is_omitted { Heat::None } else { heat };
@@ -122,6 +123,7 @@ impl HeatMap {
         HeatMap { heat, scale: scale(graph), is_self_time, is_path_share, nodes, edges, min, max }
     }
 
+    /// Returns the shade of a node, by its index, if it has one.
     pub fn node_step(&self, index: usize) -> Option<usize> {
         self.step(self.nodes[index])
     }

@@ -23,5 +23,5 @@ pub(crate) mod style;
 pub(crate) mod text;
 pub(crate) mod timings;
 mod tree;
-pub mod units;
+pub(crate) mod units;
 pub(crate) mod words;

@@ -8,8 +8,11 @@
     serde(deny_unknown_fields)
 )]
 pub struct StatedEdge {
+    /// The name of its tail.
     pub from: String,
+    /// The name of its head.
     pub to: String,
+    /// Its text; may be empty.
     #[cfg_attr(feature = "serde", serde(default))]
     pub label: String,
 }

@@ -16,7 +16,7 @@ pub(crate) const PRIMARY_FAMILY: &str = "Liberation Sans";
 pub const FONT_STACK: &str = "'Liberation Sans', Arial, Helvetica, Arimo, 'Noto Sans', \
      'Noto Sans CJK SC', 'PingFang SC', 'Microsoft YaHei', 'WenQuanYi Micro Hei', sans-serif";
 /// Font size of a node title, in points.
-pub const TITLE_SIZE: f64 = 12.0;
+pub(crate) const TITLE_SIZE: f64 = 12.0;
 /// Font size of node measurements and record fields, in points.
 pub(crate) const NOTE_SIZE: f64 = 9.5;
 /// Font size of an edge label, in points.

@@ -13,6 +13,7 @@ const SIGNIFICANCE_DIVISOR: u128 = 10;
 /// What the node of a calling context shows besides a [`FlowNode`](crate::graph::node::FlowNode).
 #[derive(Clone, Debug, Default)]
 pub struct ContextNode {
+    /// The service of its spans.
     pub service: String,
     /// The name of its operation. Its identity also has a number if that has several nodes.
     pub operation: String,
@@ -28,6 +29,7 @@ pub struct ContextNode {
     pub qualifier: String,
     /// The database that it calls, unless its name says so.
     pub database: Option<String>,
+    /// The lines of its tooltip.
     pub tooltip: Vec<String>,
     /// The part of its time that no callee covers, in nanoseconds.
     pub self_ns: u128,

@@ -21,7 +21,7 @@ pub fn duration(nanoseconds: u64) -> String {
 
 /// Median and 99th percentile, with one unit for both where that reads well. A single duration has
 /// no percentiles, and durations that are all zero have no text.
-pub fn p50_p99(latency: &Latency) -> Option<String> {
+pub(crate) fn p50_p99(latency: &Latency) -> Option<String> {
     let (p50, p99) = (latency.p50_ns()?, latency.p99_ns()?);
     if p99 == 0 {
         let max_ns = latency.quantile_ns(1.0).filter(|max_ns| *max_ns > 0)?;

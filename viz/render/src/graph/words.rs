@@ -58,9 +58,11 @@ pub struct CallWords {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize), serde(default))]
 pub struct Term {
+    /// What kind of code makes the test.
     pub kind: TermKind,
     /// Identifies the test among all below the caller. Terms of one test are its alternatives.
     pub test: String,
+    /// The outcome of the test that leads to the call.
     pub alternative: usize,
     /// Its words, such as `unless is_full()`, if it has any that a reader can use.
     #[cfg_attr(feature = "serde", serde(skip_serializing_if = "Option::is_none"))]

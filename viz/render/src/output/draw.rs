@@ -53,7 +53,7 @@ pub fn draw(graph: &Flowchart, options: &DrawOptions) -> Result<String, DrawErro
 ///
 /// # Errors
 /// Fails if `engine` fails.
-pub fn draw_with(
+pub(crate) fn draw_with(
     graph: &Flowchart,
     options: &DrawOptions,
     engine: &dyn Layout,

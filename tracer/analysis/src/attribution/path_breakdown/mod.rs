@@ -16,9 +16,9 @@
 //! where work runs in parallel. The models are CRISP (Zhang et al., USENIX ATC 2022) and pprof's `top`.
 
 mod polls;
-pub mod queues;
-pub mod repair;
-pub mod rows;
+pub(crate) mod queues;
+pub(crate) mod repair;
+pub(crate) mod rows;
 pub(crate) mod waits;
 
 use std::collections::HashMap;

@@ -1,12 +1,12 @@
 //! Divides the time of a traced Raft read or write among its wait states.
 
-pub mod attribution;
+pub(crate) mod attribution;
 pub(crate) mod client_side;
-pub mod engine;
+pub(crate) mod engine;
 pub(crate) mod errors;
-pub mod facts;
+pub(crate) mod facts;
 mod hop;
-pub mod logged;
+pub(crate) mod logged;
 pub(crate) mod quorum;
 mod retries;
 pub(crate) mod route;

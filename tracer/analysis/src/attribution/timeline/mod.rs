@@ -24,7 +24,7 @@
 mod blockers;
 pub(crate) mod coverage;
 pub(crate) mod engine_work;
-pub mod history;
+pub(crate) mod history;
 pub(crate) mod holdups;
 pub(crate) mod leaders;
 pub(crate) mod link_table;
@@ -32,7 +32,7 @@ pub(crate) mod links;
 mod liveness;
 pub(crate) mod load;
 mod measured;
-pub mod node_work;
+pub(crate) mod node_work;
 pub(crate) mod states;
 pub(crate) mod store;
 pub(crate) mod thread_states;

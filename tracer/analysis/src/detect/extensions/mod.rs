@@ -5,5 +5,5 @@ mod services;
 
 pub(crate) use logs::logs;
 pub use logs::{LogDetection, LogDetector, LogState};
-pub(crate) use services::services;
-pub use services::{Search, ServiceDetection, ServiceDetector, ServiceState};
+pub use services::{Search, ServiceDetection, ServiceDetector};
+pub(crate) use services::{ServiceState, services};

@@ -98,7 +98,7 @@ impl ServiceDetector for () {}
 
 /// The detector for services of this build.
 #[derive(Debug)]
-pub struct ServiceState(pub Box<dyn ServiceDetector>);
+pub(crate) struct ServiceState(pub Box<dyn ServiceDetector>);
 
 impl Default for ServiceState {
     fn default() -> ServiceState {

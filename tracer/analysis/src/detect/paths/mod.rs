@@ -3,6 +3,6 @@
 pub(crate) mod background;
 pub(crate) mod on_paths;
 pub(crate) mod operation_ids;
-pub mod path_totals;
+pub(crate) mod path_totals;
 pub(crate) mod walked;
-pub mod workload;
+pub(crate) mod workload;

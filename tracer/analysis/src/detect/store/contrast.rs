@@ -13,7 +13,7 @@ use foldhash::fast::RandomState;
 use raftlens_model::{ArcStr, WaitState};
 
 use crate::attribution::raft::attribution::Attribution;
-pub use crate::results::tables::Difference;
+pub(crate) use crate::results::tables::Difference;
 use crate::results::wait_labels::wait_label;
 
 /// Maximum number of distinct attribute values per side. Further values are not counted.
@@ -56,7 +56,7 @@ struct InState {
 
 /// The wait times and attribute counts of a set of reads.
 #[derive(Clone, Debug, Default)]
-pub struct Sums {
+pub(crate) struct Sums {
     count: usize,
     duration_ns: u128,
     /// The totals per wait state, in the order of `WaitState::ALL`.
@@ -72,7 +72,7 @@ pub struct Sums {
 
 impl Sums {
     /// Counts a read.
-    pub fn add(&mut self, read: &Attribution) {
+    pub(crate) fn add(&mut self, read: &Attribution) {
         self.count += 1;
         self.duration_ns += u128::from(read.duration_ns);
         self.states.resize(WaitState::ALL.len(), InState::default());
@@ -133,7 +133,7 @@ impl Sums {
     }
 
     /// Returns the number of reads.
-    pub fn count(&self) -> usize {
+    pub(crate) fn count(&self) -> usize {
         self.count
     }
 
@@ -166,7 +166,7 @@ pub fn contrast(slow: &[&Attribution], normal: &[&Attribution]) -> Vec<Differenc
 }
 
 /// Returns the differences between slow and normal reads from their sums, largest share first.
-pub fn contrast_sums(slow: &Sums, normal: &Sums) -> Vec<Difference> {
+pub(crate) fn contrast_sums(slow: &Sums, normal: &Sums) -> Vec<Difference> {
     let extra = slow.mean(slow.duration_ns) - normal.mean(normal.duration_ns);
     if slow.count == 0 || normal.count == 0 || extra <= 0.0 {
         return Vec::new();

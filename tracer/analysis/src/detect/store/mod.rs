@@ -3,19 +3,19 @@
 pub(crate) mod cause_totals;
 mod chains;
 pub(crate) mod component_test;
-pub mod contrast;
+pub(crate) mod contrast;
 mod episodes;
 mod faults;
 pub(crate) mod findings;
 mod headline;
 mod history;
-pub mod judge;
+pub(crate) mod judge;
 mod norms;
 mod outages;
 pub(crate) mod placement;
 mod process_totals;
 mod read_modes;
-pub mod read_totals;
+pub(crate) mod read_totals;
 pub(crate) mod tail;
 pub(crate) mod wait_totals;
 

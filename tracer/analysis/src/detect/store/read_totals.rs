@@ -40,7 +40,7 @@ use crate::results::gap::Gap;
 use crate::results::tables::Difference;
 pub use crate::results::tables::{GroupBy, StateTotal};
 use crate::stats::regression_gate::{RegressionGateOutcomes, WorseThan};
-pub use group::Group;
+pub(crate) use group::Group;
 
 /// Maximum number of distinct sentences and locations counted per group.
 const MAX_KINDS: usize = 256;

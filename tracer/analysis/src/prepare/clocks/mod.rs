@@ -37,7 +37,7 @@ use crate::prepare::clocks::bounds::Bounds;
 use crate::prepare::clocks::tree::{Samples, Tree};
 use crate::prepare::processes::Processes;
 
-pub use crate::prepare::clocks::bounds::Interval;
+pub(crate) use crate::prepare::clocks::bounds::Interval;
 
 /// Maximum number of nodes whose clocks are compared.
 const MAX_NODES: usize = 128;

@@ -5,6 +5,6 @@ pub(crate) mod chunks;
 pub(crate) mod compact_spans;
 pub(crate) mod evicted_traces;
 pub(crate) mod key_cache;
-pub mod linked_traces;
+pub(crate) mod linked_traces;
 pub(crate) mod open_traces;
 pub(crate) mod trace_state;

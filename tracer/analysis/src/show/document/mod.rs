@@ -6,14 +6,14 @@
 
 mod markdown;
 pub(crate) mod table;
-pub mod terminal;
+pub(crate) mod terminal;
 mod text;
 
 use raftlens_model::TraceId;
 
 use crate::report::catalog;
 
-pub use crate::results::figures;
+pub(crate) use crate::results::figures;
 pub use table::{Align, Table};
 
 /// Line width when standard output is not a terminal, in columns; rustfmt's default.

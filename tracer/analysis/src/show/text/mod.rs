@@ -2,13 +2,13 @@
 
 mod brief_evidence;
 pub(crate) mod budget;
-pub mod causes;
-pub mod caveats;
-pub mod details;
+pub(crate) mod causes;
+pub(crate) mod caveats;
+pub(crate) mod details;
 pub(crate) mod extensions;
-pub mod findings;
+pub(crate) mod findings;
 mod other_requests;
-pub mod read_modes;
+pub(crate) mod read_modes;
 mod traced;
 
 use std::fmt;

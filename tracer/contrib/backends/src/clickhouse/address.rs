@@ -11,7 +11,7 @@ use raftlens_model::TraceId;
 use raftlens_model::internal::duration::write_duration;
 
 use super::{ClickHouseError, sql};
-pub use raftlens_net::internal::live::CLICKHOUSE_SCHEME;
+pub(crate) use raftlens_net::internal::live::CLICKHOUSE_SCHEME;
 
 /// The OpenTelemetry Collector's default span table.
 const TABLE: &str = "otel_traces";

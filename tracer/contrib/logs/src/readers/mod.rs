@@ -60,8 +60,6 @@ pub use raftlens_metrics::readers;
 pub use raftlens_metrics::readers::{Metric, known_metrics};
 pub use raftlens_model::conventions::is_of_log;
 
-pub(crate) use raftlens_formats::internal::format::{LogTime, year_after};
-
 /// Span name of a single store request, which TiDB logs separately from its statement.
 pub const STORE_REQUEST: &str = "request to a store";
 

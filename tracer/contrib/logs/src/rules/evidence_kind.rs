@@ -7,7 +7,7 @@ use raftlens_model::WaitState;
 
 use crate::rules::attribution::details::Detail;
 
-/// What entitles a [`Diagnosis`](raftlens_analysis::internal::results::logs::Diagnosis) to its cause.
+/// What entitles a [`Diagnosis`](raftlens_analysis::internal::results::Diagnosis) to its cause.
 #[derive(Clone)]
 pub(crate) enum EvidenceKind {
     /// The request's own line measures the step that was slow.

@@ -11,9 +11,8 @@
 
 use std::collections::BTreeSet;
 
-use raftlens_analysis::Confidence;
+use raftlens_analysis::internal::results::Outcome;
 use raftlens_analysis::internal::results::figures::percent;
-use raftlens_analysis::internal::results::{CauseTest, Outcome, Outcomes};
 use raftlens_model::internal::duration::write_duration as duration;
 
 /// A cause accounts for at least this share of the excess time. An incident rarely has more than three.
@@ -110,6 +109,9 @@ pub fn contrast_by_share(harmless: u64, harmful: u64) -> Outcome {
 
 #[cfg(test)]
 mod tests {
+    use raftlens_analysis::Confidence;
+    use raftlens_analysis::internal::results::{CauseTest, Outcomes};
+
     use super::*;
 
     #[test]

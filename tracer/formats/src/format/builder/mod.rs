@@ -2,13 +2,13 @@
 
 mod logged_times;
 pub(crate) mod open_spans;
-pub mod parent_references;
-pub mod relative_clocks;
+pub(crate) mod parent_references;
+pub(crate) mod relative_clocks;
 mod relative_starts;
 pub(super) mod report;
 mod sequential_starts;
-pub mod span_parts;
-pub mod unitless_durations;
+pub(crate) mod span_parts;
+pub(crate) mod unitless_durations;
 
 use std::any::Any;
 use std::collections::HashMap;
@@ -18,7 +18,7 @@ use foldhash::fast::RandomState;
 
 use super::notice::{Notice, TextFaults};
 use super::notice_collector::Notices;
-pub use super::parse::interner::Interner;
+pub(crate) use super::parse::interner::Interner;
 use raftlens_model::internal::fingerprint::Fingerprinter;
 use raftlens_model::{Attribute, Resource, Span, TraceSet};
 

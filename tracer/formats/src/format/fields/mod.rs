@@ -1,5 +1,5 @@
 //! Finds the fields of a span object under any of their common names and spellings.
 
-pub mod names;
-pub mod record;
-pub mod values;
+pub(crate) mod names;
+pub(crate) mod record;
+pub(crate) mod values;

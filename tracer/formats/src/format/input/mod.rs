@@ -1,9 +1,9 @@
 //! The input layer: decompression and a sliding window over the bytes.
 
-pub mod archive;
+pub(crate) mod archive;
 pub(super) mod decompress;
 pub(super) mod free_memory;
 mod padding;
 pub(super) mod tar;
-pub mod text;
+pub(crate) mod text;
 pub(super) mod window;

@@ -2,7 +2,7 @@
 
 pub(super) mod groups;
 pub(super) mod json_any_value;
-pub mod json_read;
+pub(crate) mod json_read;
 pub(super) mod json_scalars;
 pub(super) mod json_span;
 pub(super) mod json_write;

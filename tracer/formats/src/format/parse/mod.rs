@@ -1,16 +1,16 @@
 //! Parsers shared by several formats: incremental JSON, keys, numbers and ids.
 
 pub(crate) mod ahead;
-pub mod chunk;
-pub mod ids;
-pub mod interner;
+pub(crate) mod chunk;
+pub(crate) mod ids;
+pub(crate) mod interner;
 pub(super) mod json;
-pub mod keys;
-pub mod loose;
-pub mod normalize;
+pub(crate) mod keys;
+pub(crate) mod loose;
+pub(crate) mod normalize;
 pub(super) mod number;
 pub(super) mod plain;
-pub mod scalars;
+pub(crate) mod scalars;
 mod short_strings;
 pub(super) mod wire;
 

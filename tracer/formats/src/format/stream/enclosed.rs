@@ -19,7 +19,7 @@ use super::{ReadOptions, SpanStream};
 use crate::format::file_format::Format;
 use crate::format::write::write;
 
-pub use raftlens_model::internal::parts;
+pub(crate) use raftlens_model::internal::parts;
 
 /// Instrumentation scope of the display spans, which exist only for viewers.
 pub const SCOPE: &str = "raftlens.reader_view";

@@ -1,7 +1,7 @@
 //! Streams inputs of any size in batches, holding only a window of the input and one batch of spans
 //! in memory.
 
-pub mod enclosed;
+pub(crate) mod enclosed;
 mod members;
 mod open;
 mod pending;

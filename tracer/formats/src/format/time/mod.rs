@@ -1,9 +1,9 @@
 //! Units of time, and parsers for timestamps and durations.
 
-pub mod dates;
+pub(crate) mod dates;
 mod suffixes;
-pub mod timestamps;
-pub mod values;
+pub(crate) mod timestamps;
+pub(crate) mod values;
 
 /// Earliest plausible timestamp: no spans were recorded before 2010.
 pub const FIRST_NS: u64 = 1_262_304_000_000_000_000;

@@ -9,7 +9,6 @@ use jiff::tz::TimeZone;
 
 use super::dates::parse_date;
 use super::suffixes::{self, Fraction, count_digits};
-pub use crate::calendar::year_of;
 use crate::calendar::{epoch_ns, parse_prefix};
 use crate::format::parse::number::digits;
 

@@ -6,11 +6,11 @@
 mod ancestors;
 mod events;
 pub(crate) mod forest;
-pub mod json;
+pub(crate) mod json;
 mod line;
 mod scope;
 mod spans;
-pub mod text;
+pub(crate) mod text;
 mod tree;
 mod unclosed;
 mod units;

@@ -21,8 +21,8 @@ use serde_json::Value;
 
 use super::{CallFlowOptions, HiddenEdge, Notes, OptionEmphasis, Style};
 
-pub use super::snapshot::{Change, Rename, Snapshot, SnapshotChangeKind};
-pub use markdown::{Block, Image, blocks};
+pub use super::snapshot::{Change, Snapshot, SnapshotChangeKind};
+pub use markdown::{Block, blocks};
 pub use names::{line_of_error, line_of_key, line_of_name, renamed};
 pub use pasted::repaired;
 

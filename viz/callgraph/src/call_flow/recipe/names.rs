@@ -5,10 +5,10 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::Rename;
 use crate::aliases::ends_with;
 use crate::call_flow::CallFlowError;
 use crate::call_flow::entry::parse;
+use crate::call_flow::snapshot::Rename;
 
 /// A name of a node, and its bytes in the recipe with any quotes.
 type Mention = (String, Range<usize>);

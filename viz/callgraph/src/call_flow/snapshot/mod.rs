@@ -23,7 +23,7 @@ use super::{CallFlow, CallFlowError, CallFlowOptions, SourceModel, call_sites, r
 use sites::DrawnCall;
 
 pub use changes::{Change, SnapshotChangeKind};
-pub use renames::Rename;
+pub(crate) use renames::Rename;
 
 /// The start of the element that the SVG writer puts a snapshot in.
 const ELEMENT: &str = "<metadata class=\"raftlens-snapshot\">";

@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use expect_test::expect;
+use raftlens_graph::Options;
 use raftlens_graph::internal::{ContextTree, Limits, Scope};
-use raftlens_graph::{Options, SpanSource};
 use raftlens_model::conventions::{FILE, LINE, QUEUE};
 use raftlens_model::{Attribute, Span, SpanId, TraceId, TraceSet, Value};
 

@@ -49,7 +49,7 @@ use walk::Chunk;
 
 pub(crate) use data::{DataEdge, QueueId};
 pub(crate) use figures::{Arrivals, Figures, Merged};
-pub use fold::Fold;
+pub(crate) use fold::Fold;
 pub use marks::is_tail_sampled;
 pub use operations::Operation;
 pub use recorded::RecordedCall;

@@ -12,7 +12,7 @@ const CHANGES_MAX: usize = 10;
 const INCIDENTS_MAX: usize = 20;
 
 /// Adds the list of a cluster's incidents. Columns without any figure are left out.
-pub fn add_list(document: &mut Document, list: &IncidentList<'_>) {
+pub(super) fn add_list(document: &mut Document, list: &IncidentList<'_>) {
     let limit = if document.is_verbose() { usize::MAX } else { INCIDENTS_MAX };
     let rows: Vec<[String; 5]> =
         list.incidents.iter().take(limit).map(|incident| list.cells(incident)).collect();
@@ -32,7 +32,7 @@ pub fn add_list(document: &mut Document, list: &IncidentList<'_>) {
 }
 
 /// Says how to ask for an incident that the report only lists.
-pub fn point_to_another(document: &mut Document, lists: &[IncidentList<'_>]) {
+pub(super) fn point_to_another(document: &mut Document, lists: &[IncidentList<'_>]) {
     let mut all =
         lists.iter().flat_map(|list| list.incidents.iter().map(move |incident| (list, incident)));
     let Some((_, first)) = all.next() else { return };
@@ -46,7 +46,7 @@ pub fn point_to_another(document: &mut Document, lists: &[IncidentList<'_>]) {
 }
 
 /// Adds the table of what changed.
-pub fn add_table(document: &mut Document, changes: &[Change]) {
+pub(super) fn add_table(document: &mut Document, changes: &[Change]) {
     let has_remarks = changes.iter().any(|change| change.remark.is_some());
     let columns = [("what changed", Left), ("member", Left), ("before", Right), ("during", Right)];
     let mut table = Table::new(columns.into_iter().chain(has_remarks.then_some(("", Left))));

@@ -20,7 +20,7 @@ const STAGES: [ReadStage; 7] = [
 ];
 
 /// Adds one table, with two columns for each kind of read.
-pub fn add(document: &mut Document, budgets: &[ReadBudget]) {
+pub(super) fn add(document: &mut Document, budgets: &[ReadBudget]) {
     let Some(first) = budgets.first() else { return };
     let place = match &first.members[..] {
         [only] => only.clone(),
