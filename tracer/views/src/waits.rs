@@ -7,7 +7,7 @@ use raftlens_analysis::internal::stats::periods::length;
 use raftlens_model::WaitState;
 use raftlens_model::internal::duration::write_duration;
 
-pub use raftlens_analysis::internal::results::mode_label;
+pub(crate) use raftlens_analysis::internal::results::mode_label;
 
 /// All the time that a request spent in one kind of wait.
 #[derive(Debug)]

@@ -34,9 +34,8 @@ mod undrawn;
 mod verdicts;
 
 use evidence::code::is_same_file;
-use evidence::{Evidence, Run};
 use findings::Findings;
 use model::WrittenChart;
 use names::{code_name, last_segment};
 use picture::mark;
-use read::{ChartFile, ChartLanguage, ReadChartError};
+use read::ChartLanguage;

@@ -6,7 +6,7 @@ use std::fmt;
 use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
-pub use raftlens_render::internal::{CallWords, State, StepWords};
+use raftlens_render::internal::{CallWords, State, StepWords};
 
 /// The Rust source of a traced program, for [`FlowGraph::call_flow_with_source`](crate::FlowGraph::call_flow_with_source).
 ///

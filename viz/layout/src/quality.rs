@@ -108,7 +108,7 @@ pub fn quality(graph: &SizedGraph, placed: &Placed) -> Quality {
     let (nodes, clusters) =
         (drawing.nodes.iter().flatten().count(), drawing.clusters.iter().flatten().count());
     let mut quality = Quality {
-        nodes: nodes,
+        nodes,
         edges: drawn,
         clusters,
         area: size.width * size.height / 1e6,

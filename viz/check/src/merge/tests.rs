@@ -9,7 +9,8 @@ use raftlens_render::internal::Provenance;
 
 use super::*;
 use crate::check::CheckOptions;
-use crate::{ChartFile, Evidence};
+use crate::evidence::Evidence;
+use crate::read::ChartFile;
 
 const CHART: &str = r#"digraph c {
     subgraph "cluster_Peer" { label="Peer";

@@ -13,11 +13,13 @@ const MAX_REFUSALS: usize = 16;
 /// The calls that may be drawn next. A higher tier comes first, then a higher score, and then the smaller call.
 pub struct Frontier<Tier, Call>(BinaryHeap<(Tier, u64, Reverse<Call>)>);
 
-impl<Tier: Ord, Call: Ord> Frontier<Tier, Call> {
-    pub fn new() -> Self {
+impl<Tier: Ord, Call: Ord> Default for Frontier<Tier, Call> {
+    fn default() -> Self {
         Frontier(BinaryHeap::new())
     }
+}
 
+impl<Tier: Ord, Call: Ord> Frontier<Tier, Call> {
     /// Offers a call. Its score must not be negative.
     pub fn push(&mut self, tier: Tier, score: f64, call: Call) {
         // The bits of such floats are ordered like their values.

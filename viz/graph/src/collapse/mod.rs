@@ -100,7 +100,7 @@ fn ranked_nodes(
     options: &CollapseOptions,
 ) -> Vec<NodeId> {
     let edges = graph.as_petgraph();
-    let mut frontier = Frontier::new();
+    let mut frontier = Frontier::default();
     for id in expanded.into_iter().chain(graph.emphasis.finding_nodes.iter().copied()) {
         frontier.push(true, score(graph, id, 0), (id, 0));
     }

@@ -435,6 +435,6 @@ fn a_hundred_thousand_nodes_long_test() {
 fn oversized_graphs_are_rejected_immediately_long_test() {
     use raftlens_layout::internal::{Embedded, Layout as _, LayoutError, SizedGraph, SizedNode};
     let nodes = vec![SizedNode::default(); 250_001];
-    let error = Embedded.place(&SizedGraph { nodes: nodes, ..SizedGraph::default() }).unwrap_err();
+    let error = Embedded.place(&SizedGraph { nodes, ..SizedGraph::default() }).unwrap_err();
     assert!(matches!(error, LayoutError::TooLarge { boxes: 250_001, arrows: 0 }), "{error}");
 }

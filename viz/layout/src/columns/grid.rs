@@ -220,7 +220,7 @@ impl ColumnGrid {
     }
 
     /// Returns the number of columns.
-    pub fn len(&self) -> usize {
+    pub fn column_count(&self) -> usize {
         self.margins.len()
     }
 
@@ -260,7 +260,7 @@ impl ColumnGrid {
     /// Makes each gap as wide as its largest fan of edges needs.
     fn add_channels(&mut self, graph: &SizedGraph) {
         let (mut leaving, mut arriving) = (vec![0; graph.nodes.len()], vec![0; graph.nodes.len()]);
-        let mut fans = vec![1; self.len()];
+        let mut fans = vec![1; self.column_count()];
         for edge in &graph.edges {
             let (first, last) = (self.columns[edge.from], self.columns[edge.to]);
             if first < last {

@@ -307,7 +307,7 @@ impl RowDraft {
     /// Returns a layout in which each node has its x.
     fn new(tree: &Tree<'_>, grid: &ColumnGrid) -> RowDraft {
         let graph = tree.graph;
-        let mut widths = vec![0.0_f64; grid.len()];
+        let mut widths = vec![0.0_f64; grid.column_count()];
         for (node, column) in graph.nodes.iter().zip(&grid.columns) {
             widths[*column] = widths[*column].max(node.size.width);
         }

@@ -9,7 +9,7 @@ fn square() -> (SizedGraph, Placed) {
     nodes[4].cluster = Some(0);
     let edge = |from, to| SizedEdge { from, to, ..SizedEdge::default() };
     let graph = SizedGraph {
-        nodes: nodes,
+        nodes,
         clusters: vec![SizedCluster::default()],
         edges: vec![edge(0, 3), edge(1, 2)],
         ..SizedGraph::default()

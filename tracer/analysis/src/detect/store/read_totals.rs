@@ -38,7 +38,7 @@ use crate::results::budget::{Budget, Population};
 use crate::results::cause::Cause;
 use crate::results::gap::Gap;
 use crate::results::tables::Difference;
-pub use crate::results::tables::{GroupBy, StateTotal};
+pub(crate) use crate::results::tables::{GroupBy, StateTotal};
 use crate::stats::regression_gate::{RegressionGateOutcomes, WorseThan};
 pub(crate) use group::Group;
 

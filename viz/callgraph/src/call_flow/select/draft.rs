@@ -82,7 +82,7 @@ pub(super) fn rank(
         max_depth: options.max_depth.unwrap_or(usize::MAX),
         expanded: expanded.flatten().cloned().collect(),
         candidates: Vec::new(),
-        queue: Frontier::new(),
+        queue: Frontier::default(),
     };
 
     let mut calls = 0;

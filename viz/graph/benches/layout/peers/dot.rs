@@ -135,7 +135,7 @@ pub(crate) fn read(
         size: Size { width, height: top },
         nodes: nodes.into_iter().collect::<Option<_>>()?,
         clusters: clusters.into_iter().collect::<Option<_>>()?,
-        edges: edges,
+        edges,
     };
     Some((understood, placed))
 }

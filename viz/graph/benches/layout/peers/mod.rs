@@ -3,7 +3,7 @@
 pub(crate) mod dot;
 /// The same reading order that `viz` passes to `dot`.
 #[path = "../../../../layout/src/reading_order.rs"]
-#[allow(dead_code, reason = "its tests run in the library")]
+#[allow(dead_code, unreachable_pub, reason = "it is part of raftlens-layout, where its tests run")]
 mod order;
 
 mod geometry {

@@ -360,7 +360,7 @@ impl<'a> Growth<'a> {
 
     fn add_others(&mut self, is_allowed: &[bool]) {
         // Each further root counts less, so that a chart is no mere list of them.
-        let mut frontier = Frontier::new();
+        let mut frontier = Frontier::default();
         let mut factors = vec![1.0; self.steps.calls.len()];
         for (rank, root) in (1..).zip(self.roots.iter().copied()) {
             factors[root] /= f64::from(rank);

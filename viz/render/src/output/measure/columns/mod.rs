@@ -60,7 +60,8 @@ pub(super) fn measure(graph: &Flowchart) -> Option<Scene> {
 
 /// Whether a measured chart has more columns than its page is meant for. Its names are then cramped.
 pub(crate) fn has_too_many(graph: &Flowchart, sized: &SizedGraph) -> bool {
-    ColumnGrid::of(sized).is_some_and(|grid| grid.len() > usual_count(graph).max(PAGE_COLUMNS))
+    ColumnGrid::of(sized)
+        .is_some_and(|grid| grid.column_count() > usual_count(graph).max(PAGE_COLUMNS))
 }
 
 fn usual_count(graph: &Flowchart) -> usize {
@@ -87,14 +88,14 @@ fn choose_columns(
             let grid = ColumnGrid::of(sized)?;
             let needs = words.needs(sized, &grid);
 
-            let room = page - grid.gaps(0..=grid.len().checked_sub(1)?);
+            let room = page - grid.gaps(0..=grid.column_count().checked_sub(1)?);
             let widths = Vec::from_iter(needs.iter().map(level));
             if widths.iter().sum::<f64>() <= room {
                 return Some((grid, shared(&widths, &needs, room)));
             }
 
             // Beyond any page, the width need not be spared.
-            let is_narrowest = grid.len() > max_columns;
+            let is_narrowest = grid.column_count() > max_columns;
             let is_hopeless = widths.iter().sum::<f64>() > room * 1.1;
             let good = Vec::from_iter(needs.iter().map(levels[0]));
             tried = Some((grid, if is_hopeless { good } else { widths }));
@@ -162,7 +163,7 @@ impl<'a> ColumnWords<'a> {
 
     /// Returns the widths that each column needs.
     fn needs(&self, sized: &SizedGraph, grid: &ColumnGrid) -> Vec<Widths> {
-        let mut needs = vec![Widths::fixed(MIN_COLUMN); grid.len()];
+        let mut needs = vec![Widths::fixed(MIN_COLUMN); grid.column_count()];
         for (node, column) in self.nodes.iter().zip(&grid.columns) {
             needs[*column].add(node.widths);
         }
@@ -186,7 +187,7 @@ impl<'a> ColumnWords<'a> {
         let lines = Vec::from_iter(lines);
 
         // A column is only as wide as its longest line.
-        let mut widths = vec![MIN_COLUMN; grid.len()];
+        let mut widths = vec![MIN_COLUMN; grid.column_count()];
         for (lines, column) in lines.iter().zip(&grid.columns) {
             widths[*column] = widths[*column].max(lines.width());
         }
