@@ -19,8 +19,8 @@ demo: setup ## Run the demo on RocksDB, and write its traces and charts to out/
 	@echo "This is an unoptimised build without view, record, sim, check, PNG and PDF. Full build: cargo install --locked --path ."
 
 test: setup ## Test every crate of the workspace, optimized and on RocksDB
-	$(TEST)
-	$(TEST) --tests -- --ignored _medium_test
+	$(TEST) --no-fail-fast
+	$(TEST) --no-fail-fast --tests -- --ignored _medium_test
 
 test-full: setup ## Run `test`, the long tests, and the tests with other programs, toolchains and faults
 	@.ci/full

@@ -41,7 +41,7 @@ test-jaeger: setup
 .PHONY: test-examples loom test-hosts test-oldest-deps test-openraft test-faults
 
 test-long: setup
-	$(TEST) --tests -- --ignored _long_test
+	$(TEST) --no-fail-fast --tests -- --ignored _long_test
 
 test-graphviz test-mdbook test-prometheus test-clickhouse: test-%: setup
 	@$(TEST_SCRIPT) .ci/$*

@@ -1,7 +1,7 @@
 //! Reads Rust source, and resolves its calls with types inferred from syntax. Nothing is compiled.
 //!
 //! ```
-//! let source = raftlens_source::internal::read(&["src".into()], &Default::default())?;
+//! let source = raftlens_source::internal::read::read(&["src".into()], &Default::default())?;
 //! assert!(!source.functions.is_empty() && !source.calls.is_empty());
 //! # Ok::<(), raftlens_source::SourceError>(())
 //! ```

@@ -6,7 +6,7 @@ use expect_test::expect;
 use raftlens_graph::Options;
 use raftlens_graph::internal::{ContextTree, Limits, Scope};
 use raftlens_model::conventions::{FILE, LINE, QUEUE};
-use raftlens_model::{Attribute, Span, SpanId, TraceId, TraceSet, Value};
+use raftlens_model::{Attribute, Span, SpanEvent, SpanId, TraceId, TraceSet, Value};
 
 use super::*;
 use crate::call_flow::recipe::Recipe;
@@ -544,4 +544,36 @@ fn a_span_without_a_line_is_placed_by_a_literal_otel_name() {
         notes[0].contains("Answers a query") && notes[1].contains("Chooses an index"),
         "{notes:?}"
     );
+}
+
+#[test]
+fn an_event_with_fields_takes_no_words_from_a_namesake() {
+    let source = "
+        enum Slot {
+            /// The response is available.
+            Ready { value: u8 },
+        }
+        #[instrument]
+        fn poll() {}";
+
+    let chart_with = |fields: &str| {
+        let mut run = Run::new(source);
+        run.span(None, "poll", "#[instrument", 0..9);
+        let text = |(key, value): (&str, &str)| Attribute {
+            key: key.into(),
+            value: Value::Str(value.into()),
+        };
+        let attributes = [("title", "Ready"), ("fields", fields)].map(text).to_vec();
+        let event =
+            SpanEvent { time_ns: 1, name: "struct".into(), attributes, dropped_attributes: 0 };
+        run.traces.spans[0].events.push(event);
+
+        let graph = run.edited_chart("show = ['Ready']");
+        let ready = node(&graph, "Ready");
+        (ready.kind.clone(), ready.note.is_some())
+    };
+
+    let record = |field: &str| NodeKind::Struct { fields: vec![field.to_owned()] };
+    assert_eq!(chart_with("value"), (record("value: u8"), true));
+    assert_eq!(chart_with("read_states"), (record("read_states"), false));
 }

@@ -25,12 +25,16 @@ impl ContextTree {
         let mut services = all.iter().map(|one| &one.service).filter(|name| !name.is_empty());
         let has_services = services.next().is_some_and(|first| services.any(|name| name != first));
 
-        for (index, placement) in placements.into_iter().enumerate() {
+        for (index, mut placement) in placements.into_iter().enumerate() {
             let outer = all[index].outer.map(|outer| all[outer].clone());
             let operation = &mut all[index];
             let recorded = operation.recorded.get_or_insert_with(|| operation.node.clone().into());
             operation.node.clone_from(recorded);
 
+            if matches!(&placement, Placement::Found(words) if is_namesake(&operation.node.kind, words))
+            {
+                placement = Placement::default();
+            }
             if let Placement::Found(words) = &placement {
                 rename(operation, words, has_services);
             }
@@ -59,6 +63,15 @@ impl ContextTree {
         let spans = all.filter(|(one, _)| one.outer.is_none() && !one.is_run && !one.is_rest);
         unplaced(spans.map(|(one, count)| ((&one.site, &one.placement), count)))
     }
+}
+
+/// Whether an event records the fields of a struct, and the item of that name in the source has none of them.
+fn is_namesake(kind: &NodeKind, words: &StepWords) -> bool {
+    let NodeKind::Struct { fields } = kind else { return false };
+    let is_declared = |name: &String| {
+        words.fields.iter().any(|declaration| declaration.split(':').next() == Some(name))
+    };
+    fields.iter().any(|name| !name.is_empty()) && !fields.iter().any(is_declared)
 }
 
 fn rename(operation: &mut Operation, words: &StepWords, has_services: bool) {
