@@ -47,7 +47,7 @@ pub(crate) struct PeerCreation {
 pub struct Effects {
     /// Messages that may be sent before `writes` are persisted.
     pub(crate) messages: Vec<RaftMessage>,
-    /// Writes to persist before [`crate::peer::Peer::on_persisted`] is called.
+    /// Writes to persist before `Peer::on_persisted` is called.
     pub writes: WriteBatch,
     /// Whether `writes` need an fsync, or may become durable with a later one.
     pub(crate) must_sync: bool,

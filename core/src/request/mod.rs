@@ -139,7 +139,7 @@ pub struct LogCommand {
     /// IDs of merged regions that no longer have a peer on any store.
     #[prost(uint64, repeated, tag = "12")]
     pub forget: Vec<u64>,
-    /// The [`CommandOrigin`]. Apply skips a command that does not match the flashback state.
+    /// The `CommandOrigin`. Apply skips a command that does not match the flashback state.
     #[prost(enumeration = "CommandOrigin", tag = "13")]
     pub origin: i32,
 }

@@ -15,7 +15,7 @@ use super::{FlowOptions, SourceGraph};
 /// Logging and tracing calls are omitted, because control flow does not continue in them. Trait
 /// calls and calls resolved by name only are labelled on their edge; a function passed as a value
 /// is an [`EdgeKind::Data`]. Functions excluded by `options` are counted in
-/// [`FlowGraph::left_out`].
+/// [`left_out`](raftlens_graph::Flowchart::left_out).
 ///
 /// # Errors
 /// Fails if no function matches the requested root.

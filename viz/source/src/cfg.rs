@@ -8,7 +8,7 @@ use syn::{Attribute, Expr, Item, Meta, Token};
 
 use super::features::EnabledFeatures;
 
-/// Index of a [`Condition`].
+/// Index of a `Condition`.
 pub type ConditionId = usize;
 
 /// The predicate of a `#[cfg(..)]`.

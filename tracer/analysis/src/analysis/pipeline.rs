@@ -55,7 +55,7 @@ use crate::results::gap::Gap;
 const WAITING_SPANS: usize = 4_096;
 const WAITING_BATCHES: usize = 16;
 
-/// Runs the first three stages on a stream of spans; see the [module](self).
+/// Runs the first three stages on a stream of spans; see its module.
 pub struct Pipeline {
     /// Batches not yet passed to the intake.
     waiting: Vec<TraceSet>,

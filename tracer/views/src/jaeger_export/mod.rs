@@ -60,7 +60,7 @@ pub(crate) use round::queued_from;
 /// The attribute of a slow request that has the row of its cause in the table of `raftlens slow`.
 const ROW: &str = "cause.in_all";
 
-/// Traces redrawn for a viewer; see the [module](self).
+/// Traces redrawn for a viewer; see its module.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct JaegerExport {
     /// The spans to display.

@@ -56,7 +56,7 @@ impl FlowGraph {
 
     /// Like [`call_flow`](Self::call_flow), with words from the program's source: types as clusters, doc
     /// comments as notes, the condition of a call that only some callers make, and the queue of a hand-off.
-    /// It adds no call. [`warnings`](Self::warnings) counts the spans that the source has no place for.
+    /// It adds no call. [`warnings`](crate::Flowchart::warnings) counts the spans that the source has no place for.
     ///
     /// `raftlens_viz::from_source` has an example.
     ///

@@ -22,7 +22,7 @@ pub(crate) fn document(source: &Source) -> Result<Document, DotError> {
     document_within(source, DocumentLimits::default())
 }
 
-/// Like [`document`], with other limits than those of a drawing.
+/// Like `document`, with other limits than those of a drawing.
 pub fn document_within(source: &Source, limits: DocumentLimits) -> Result<Document, DotError> {
     parser::parse(&source.text, limits).map_err(|(at, kind)| {
         let (file, line, column) = source.location(at);

@@ -95,7 +95,7 @@ pub struct History {
     pub places: BTreeMap<Place, PlaceHistory>,
     /// The numbers of members and of links.
     counts: [usize; 2],
-    /// Whether there were more than [`MAX_PLACES`].
+    /// Whether there were more than `MAX_PLACES`.
     pub is_truncated: bool,
     /// Whether a store recorded only its slow fsyncs, applies and stalls.
     pub has_only_slow_work: bool,
