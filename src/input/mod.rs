@@ -36,7 +36,6 @@ use raftlens_analysis::internal::prepare::{
 use raftlens_analysis::internal::show::terminal;
 use raftlens_formats::internal::format;
 use raftlens_formats::internal::format::{Notice, describe_overlaps};
-use raftlens_logs::readers::{Deduplicator, NodeNames};
 use raftlens_net::internal::live::gather::Purpose;
 use raftlens_tracer::analysis::{Analysis, Gap, Input, InputError, Options};
 use raftlens_tracer::format::{FormatError, ReadOptions, ReadReport, SpanStream, Warning};
@@ -44,6 +43,7 @@ use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::input::backend::{gather, has_traces, is_live, read_live, trace_url};
 use crate::input::input_options::InputOptions;
+use crate::input::logs::{Deduplicator, NodeNames};
 use crate::output::input_names::{source_name, source_names};
 use crate::output::{error_chain, file, note, progress, redaction};
 

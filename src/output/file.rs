@@ -13,7 +13,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use anyhow::{Context as _, Result, bail};
 use flate2::CrcWriter;
-use raftlens_formats::internal::format::write_atomically;
+use raftlens_formats::internal::export::write_atomically;
 use raftlens_tracer::format::{self, Format};
 use raftlens_tracer::model::TraceSet;
 use same_file::Handle;

@@ -312,7 +312,7 @@ fn convert(
     target: Target<'_>,
     converted: &mut Converted,
 ) -> Result<TraceSet> {
-    raftlens_logs::readers::strip_details(&mut traces);
+    input::logs::strip_details(&mut traces);
     args.redaction(target).apply(&mut traces);
 
     let (selection, has_view) = (args.selection(&traces)?, args.has_view(target, &traces));

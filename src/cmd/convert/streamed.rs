@@ -74,7 +74,7 @@ pub(super) fn export(
     converted.set_example(analysis, traces);
     let mut annotator = selected.as_ref().map(|slow| selection.annotator(slow, analysis));
     let mut convert = |mut chunk: TraceSet| {
-        raftlens_logs::readers::strip_details(&mut chunk);
+        crate::input::logs::strip_details(&mut chunk);
         if let Some(annotator) = &mut annotator {
             annotator.annotate(&mut chunk);
         }

@@ -7,13 +7,13 @@ use std::process::ExitCode;
 use anyhow::Result;
 use raftlens_analysis::internal::results::{ReadBranch, figures};
 use raftlens_check::internal::logged;
-use raftlens_logs::readers::as_functions;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_tracer::analysis::{self, Analysis};
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_viz::{FlowGraph, Heat};
 
 use super::{DrawArgs, written};
+use crate::input::logs::as_functions;
 use crate::output::{note, redaction};
 
 /// Draws the charts of `--chart` with timings from a log; `None` if `traces` has no such timings.

@@ -14,6 +14,7 @@ pub mod export {
     pub use crate::export::rotating_files::{
         RotatingFiles, Segment, ignore_missing, is_taken, write_partial,
     };
+    pub use crate::export::write_atomically;
     pub use crate::export::{encode_otlp_protobuf, write_otlp_protobuf, write_otlp_protobuf_parts};
 }
 
@@ -76,7 +77,7 @@ pub mod format {
         foreign_trace_id, losses, moment_ns, name_after_node, read, read_as, read_as_with_notices,
         read_partial, read_request, read_shown_as, read_with, read_with_notices, read_with_threads,
         remove_duplicates, split_shared_ids, stream, stream_as, stream_with, tell_nodes_apart,
-        write, write_atomically, write_file,
+        write, write_file,
     };
 
     pub mod enclosed {

@@ -33,10 +33,11 @@ mod parents;
 #[allow(missing_docs, reason = "only the other crates of raftlens use these items")]
 mod threads;
 
+pub use export::WriteFileError;
 #[cfg(feature = "full")]
 pub use format::{
-    Format, FormatError, InputFormat, ReadOptions, ReadReport, SpanStream, Warning, WriteFileError,
-    read, read_partial, stream, write, write_file,
+    Format, FormatError, InputFormat, ReadOptions, ReadReport, SpanStream, Warning, read,
+    read_partial, stream, write, write_file,
 };
 #[cfg(feature = "full")]
 pub use threads::Threads;

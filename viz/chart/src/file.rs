@@ -3,7 +3,7 @@
 use std::io::{self, Write as _};
 use std::path::Path;
 
-use raftlens_formats::internal::format::write_atomically;
+use raftlens_formats::internal::export::write_atomically;
 use raftlens_graph::{DrawError, DrawOptions, FlowGraph, Format, draw};
 use thiserror::Error;
 

@@ -96,7 +96,6 @@ use std::io::BufRead;
 
 use crate::threads::Threads;
 
-pub use crate::export::{WriteFileError, write_atomically};
 pub use builder::report::{ReadReport, Warning, anomalies, remove_duplicates};
 pub use complete::split_shared_ids;
 pub use detect::{InputFormat, detect};

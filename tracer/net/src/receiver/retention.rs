@@ -8,8 +8,8 @@ use std::fs;
 use std::io::{self, Write as _};
 use std::path::PathBuf;
 
+use raftlens_formats::internal::export::write_atomically;
 use raftlens_formats::internal::export::{RotatingFiles, Segment};
-use raftlens_formats::internal::format::write_atomically;
 
 /// The limit on the number of rotated files.
 #[derive(Debug)]
