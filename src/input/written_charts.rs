@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, Result};
 use raftlens_check::internal::{ChartFile, Evidence, Findings, Run};
-use raftlens_logs::readers::join;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::{CallFlowOptions, SourceModel};
 use raftlens_viz::{DotOptions, SpanSource};
 
 use crate::args::feature_args::FeatureArgs;
 use crate::input::input_options::InputOptions;
+use crate::input::logs::join;
 use crate::input::text_file::{self, TextFormat};
 use crate::input::{self, charts, source};
 use crate::output::input_names::source_names;

@@ -15,7 +15,6 @@ use std::sync::Arc;
 use anyhow::{Context as _, Result, anyhow};
 use clap::ValueEnum;
 use raftlens_callgraph::internal::recipe::Recipe;
-use raftlens_logs::readers::join;
 use raftlens_tracer::analysis::Retain;
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::from_source::{CallFlowOptions, Features, SourceModel};
@@ -23,6 +22,7 @@ use raftlens_viz::{CallFlow, CallFlowError, FlowGraph, SpanSource};
 
 use crate::input::chart_spans::ChartSpans;
 use crate::input::input_options::InputOptions;
+use crate::input::logs::join;
 use crate::input::{self, source};
 use crate::output::input_names::source_name;
 use crate::output::note;

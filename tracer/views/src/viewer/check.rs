@@ -66,7 +66,7 @@ impl fmt::Display for DisplayError {
 /// in this order, that refers to a span of the trace.
 ///
 /// Files that raftlens writes have no such faults, because it hides links that would be mistaken
-/// for parents (see [`Parents`]).
+/// for parents (see `Parents` in `raftlens-formats`).
 pub fn check(traces: &TraceSet) -> Vec<DisplayError> {
     let mut found = Vec::new();
     for trace in by_trace(traces) {
