@@ -1,13 +1,13 @@
 //! An embedded multi-Raft key-value store whose linearizable read path is fully traced.
 //!
-//! A read passes five stages, and each is a span of that name.
+//! A read passes up to five stages, and each is a span of that name.
 //!
 //! | stage | what happens | in |
 //! |---|---|---|
 //! | `async_snapshot` | [`RaftKv::async_snapshot`] accepts the read, and ends with its one response. | `raft_kv` |
 //! | `route` | If the caller's thread cannot serve it under a valid lease, it goes to the region's mailbox. | `local_reader`, `router` |
 //! | `propose` | A Raft thread takes it from there. | `peer/fsm`, `peer/propose` |
-//! | `inspect` | The peer checks its lease, and chooses a [`RequestPolicy`]: a lease read or ReadIndex. | `peer/read/inspect` |
+//! | `inspect` | The peer checks its lease, and chooses a [`RequestPolicy`]: a lease read or ReadIndex. | `local_reader/checks`, `peer/read/inspect` |
 //! | `apply_reads` | Once a quorum has confirmed it and its index is applied, it gets an engine snapshot. | `peer/read/apply_reads` |
 //!
 //! The design follows TiKV's raftstore, on top of raft-rs. The key space is divided into regions,
@@ -49,7 +49,7 @@
 //!
 //! # Other modules
 //!
-//! - `lease` is the leader lease. `local_reader` takes its snapshot, then reads the clock, then checks that.
+//! - `lease` is the leader lease. `local_reader` takes its snapshot, then reads the clock, then checks the lease.
 //! - `peer/read/read_local` serves a lease read. `peer/read/read_index` starts a ReadIndex request, whose
 //!   reads wait in `peer/read/queue` until `peer/step` and `peer/ready` bring the acknowledgements.
 //! - `raft_kv/record` records the mode, wait times and engine statistics on the read's span.
@@ -60,8 +60,8 @@
 //! - `store` drives the sans-IO peers on threads.
 //! - `trace/spans` lists all spans and attributes.
 //!
-//! Comments cite safety rules by ID, such as L1, T4 or X1. `READ_PATH.md` defines them. The condition of a
-//! rule is a function that says why it is needed, and opens with a `fail_point!` for the simulator.
+//! Comments cite safety rules by ID, such as L1, T4 or X1. `READ_PATH.md` defines them. A rule that the
+//! simulator can disable has a function that says why it is needed, and opens with a `fail_point!`.
 
 #![allow(
     clippy::useless_conversion,

@@ -165,7 +165,7 @@ impl Config {
         self.base_tick * u32::try_from(self.election_ticks).unwrap_or(u32::MAX)
     }
 
-    /// Whether a leader's read waits until all that is committed is applied. A follower may already have
+    /// Whether a leader's read waits until everything committed at its arrival is applied. A follower may already have
     /// returned a write that the leader has not applied, and a later read must not miss it (rule X1).
     pub(crate) fn awaits_commit_index(&self, rules: Rules) -> bool {
         fail_point!(rules, X1 => return false);

@@ -127,8 +127,8 @@ fn proves_leadership_now(lease_end: Instant, now: Instant, rules: Rules) -> bool
     lease_end > now
 }
 
-/// Whether a peer may be elected before its timeout, as in a transfer. An `Expired` lease allows joining, a
-/// `Suspect` one does not (rule B2).
+/// Whether another peer may take writes before the election timeout, after a transfer or a merge. An `Expired`
+/// lease allows joining, a `Suspect` one does not (rule B2).
 fn may_be_deposed_early(lease: LeaseState, rules: Rules) -> bool {
     fail_point!(rules, B2 => return false);
     lease == LeaseState::Suspect

@@ -60,8 +60,8 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Whether a split, a merge or a flashback is in progress. Another region's leader may soon serve these
-    /// keys, and it waits only for the lease that this peer has now (rule L11).
+    /// Whether a split, a merge or a flashback is in progress (rule L11). After a split, the new region waits only for
+    /// the current lease (rule M10), and a merge target does not wait at all.
     fn is_changing_range(&self) -> bool {
         fail_point!(self.rules, L11 => return false);
         self.is_splitting() || self.is_merging() || self.region().is_in_flashback

@@ -122,8 +122,8 @@ impl<E: Engine> Peer<E> {
         callback.invoke_read(&mut response.into());
     }
 
-    /// Whether a follower may serve a request. One that was sent to the leader relies on the leader's rules,
-    /// which this peer no longer follows (rule T11).
+    /// A follower serves only replica reads and requests for an index. A leader read relies on this peer still being
+    /// the leader (rule T11).
     fn allows_replica_read(&self, request: &RaftCmdRequest) -> bool {
         fail_point!(self.rules, T11 => return true);
         request.header.replica_read || matches!(request.read(), Some(ReadCommand::ReadIndex))

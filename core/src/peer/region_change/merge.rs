@@ -417,9 +417,9 @@ impl<E: Engine> Peer<E> {
         false
     }
 
-    /// Whether its epoch makes a `CommitMerge` a no-op, when the source was merged elsewhere or removed. That
-    /// is the rule, since a source is destroyed only together with its target (rule M7). The exception is an
-    /// orphan of version 0.1.0, replaced by another region's snapshot whose keys this entry must not absorb.
+    /// Whether its epoch makes a `CommitMerge` a no-op, when the source was merged elsewhere or removed. It normally
+    /// does, because a source is destroyed only together with its target (rule M7). The exception is an orphan of
+    /// version 0.1.0, replaced by another region's snapshot whose keys this entry must not absorb.
     fn is_void_without_source(&self, entry: &Entry, epoch: RegionEpoch) -> bool {
         fail_point!(self.rules, M7 => return true);
         let is_epoch_known = self.storage().applied_index() + 1 == entry.index;

@@ -223,8 +223,8 @@ impl<E: Engine> Peer<E> {
         self.check_merged_with_pd(ctx);
     }
 
-    /// Whether to ask the other peers for this one's membership. Nobody sends to a peer that missed its own
-    /// removal, and it would keep its range forever (rule F4).
+    /// Whether to ask the other peers for this one's membership. A learner or a hibernating peer that missed its
+    /// removal does not campaign, so it would keep its range forever (rule F4).
     fn is_time_to_query(&self, idle_ticks: usize, interval_ticks: usize) -> bool {
         fail_point!(self.rules, F4 => return false);
         idle_ticks > 0 && idle_ticks.is_multiple_of(interval_ticks)
@@ -422,8 +422,8 @@ fn respond_to_stale_peer<E: Engine>(
     send_stale_peer_message(ctx, message.region_id, message.from, message.to, &ours, payload);
 }
 
-/// Whether a stale member is told what is committed. It may not know that a membership change is, and then
-/// waits forever for the vote of a peer that has left (rule F3).
+/// Whether to report the commit index to a stale member. Unless it learns that a membership change is committed, it
+/// waits forever for a removed peer's vote (rule F3).
 pub(super) fn reports_commit_index<E: Engine>(ctx: &PollContext<E>) -> bool {
     fail_point!(ctx.rules, F3 => return false);
     true
