@@ -47,6 +47,9 @@ const STEPS: [&str; 8] = [
     ".findings = ",
 ];
 
+/// The map of two runs. Only the later one has an analysis, so it attributes the waits of the earlier one.
+const TWO_RUNS: &str = "viz/src/call_flow/difference.rs";
+
 /// Returns the rules that a file breaks.
 fn faults(name: &str, text: &str) -> Vec<String> {
     let is_product =
@@ -63,6 +66,9 @@ fn faults(name: &str, text: &str) -> Vec<String> {
     let mut forbidden = Vec::new();
     if RENDERERS.iter().any(|directory| name.starts_with(directory)) {
         forbidden.extend(STEPS);
+    }
+    if name == TWO_RUNS {
+        forbidden.retain(|step| *step != "attribution::attribute");
     }
     forbidden.retain(|call| code.contains(call) || paths.iter().any(|path| path.ends_with(call)));
 
@@ -107,6 +113,11 @@ fn may_import(name: &str, path: &str) -> bool {
     let Some(target) = path.strip_prefix("crate::").and_then(|rest| rest.split("::").next()) else {
         return true;
     };
+
+    // The catalog has only texts.
+    if path.starts_with("crate::report::catalog") && file.starts_with("show/") {
+        return true;
+    }
 
     let own = file.split(['/', '.']).next().unwrap_or(file);
     let mut allowed = STAGES.into_iter().rev().skip_while(|stage| *stage != own);
