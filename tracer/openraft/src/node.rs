@@ -4,18 +4,16 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use raftlens_record::TraceContext;
+use raftlens_record::internal::{DEFAULT_THRESHOLD, Stopwatch};
 use raftlens_record::recorder::FlightRecorder;
 use tracing::field::Empty;
 use tracing::{Span, info_span};
-use raftlens_record::internal::{DEFAULT_THRESHOLD, Stopwatch};
 
 use crate::header::{Header, MAX_KEPT_IDS, Origin};
 use crate::listener::traced_by_wrapper;
 use crate::rounds::Rounds;
 use crate::writes::Writes;
 use crate::{attribute, lock};
-
-
 
 /// The state behind a `Tracer`. Clones share it.
 #[derive(Clone, Debug)]

@@ -13,12 +13,10 @@ use openraft_0_10::{
     AsyncRuntime as _, LogIdOptionExt as _, LogIndexOptionExt as _, Raft, RaftTypeConfig,
 };
 use raftlens_record::TimeSource;
+use raftlens_record::internal::{Stopwatch, record_stalls};
 use tracing::Span;
-use raftlens_record::internal::{record_stalls, Stopwatch};
 
 use crate::node::{Append, Node, SentAppend, apply_wait_span};
-
-
 
 /// The error of a linearizable read.
 pub type ReadError<C> = RaftError<C, LinearizableReadError<C>>;

@@ -12,12 +12,10 @@ use openraft::{
     RaftTypeConfig,
 };
 use raftlens_record::TimeSource;
+use raftlens_record::internal::{Stopwatch, record_stalls};
 use tracing::Span;
-use raftlens_record::internal::{record_stalls, Stopwatch};
 
 use crate::node::{Append, Node, apply_wait_span};
-
-
 
 /// The error of a linearizable read.
 pub type ReadError<C> = RaftError<

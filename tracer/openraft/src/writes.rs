@@ -11,12 +11,10 @@ use std::ops::Range;
 use std::time::Instant;
 
 use raftlens_record::TraceContext;
+use raftlens_record::internal::{Stopwatch, current_span};
 use tracing::{Span, info_span};
-use raftlens_record::internal::{current_span, Stopwatch};
 
 use crate::attribute;
-
-
 
 /// The writes in flight on this node.
 #[derive(Debug, Default)]

@@ -3,13 +3,11 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use raftlens_record::internal::{Timestamp, keep_backlog};
 use raftlens_record::kind;
 use raftlens_record::recorder::{FlightRecorder, Kind, ReadContext, Values};
-use raftlens_record::internal::{Timestamp, keep_backlog};
 
 use crate::attribute;
-
-
 
 /// Declares a span kind whose first fields are those that [`describe`] sets.
 macro_rules! raft_kind {

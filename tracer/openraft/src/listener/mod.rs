@@ -23,14 +23,13 @@ mod writes;
 use std::sync::Arc;
 use std::time::Duration;
 
+use raftlens_record::internal::{DEFAULT_THRESHOLD, Stopwatch, watch_stalls};
 use raftlens_record::recorder::{FlightRecorder, Tee};
 use tracing::Subscriber;
 use tracing::dispatcher::SetGlobalDefaultError;
 use tracing::level_filters::STATIC_MAX_LEVEL;
-use raftlens_record::internal::{DEFAULT_THRESHOLD, watch_stalls, Stopwatch};
 
 use self::observer::{Observer, SharedObserver};
-
 
 pub(crate) use self::spans::traced_by_wrapper;
 
