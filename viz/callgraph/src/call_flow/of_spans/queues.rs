@@ -78,6 +78,12 @@ impl ChartOfSpans<'_> {
             return None;
         }
 
+        // A function that the parent calls itself may create the child's span without any queue.
+        let is_helper = !to.is_whole && self.callers[to.host].contains(&from.host);
+        if is_helper && !in_child.contains_key(&holder) {
+            return None;
+        }
+
         // What only the child takes out cannot have started it.
         let mut takes = on_the_way.get(&holder)?.clone();
         takes.retain(|it| is_take(holder, it.method));
