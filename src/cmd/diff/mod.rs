@@ -13,7 +13,7 @@ use anyhow::{Context as _, Result, ensure};
 use clap::{Args, ValueEnum};
 use raftlens_analysis::internal::analysis::TwoRuns;
 use raftlens_analysis::internal::attribution::is_read;
-use raftlens_analysis::internal::results::{ComparedPart, Comparison, PartChange, figures};
+use raftlens_analysis::internal::results::figures;
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::{Document, Table};
 use raftlens_analysis::internal::show::{findings, read_modes};
@@ -22,6 +22,9 @@ use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_render::internal::Previous;
 use raftlens_tracer::analysis::{Analysis, Finding, Retain};
 use raftlens_tracer::model::{TraceId, TraceSet};
+use raftlens_views::internal::one_request::{
+    ComparedPart, Comparison, PartChange, compare_only_requests,
+};
 use raftlens_viz::{
     CallFlow, CallFlowOptions, DrawOptions, EdgeKind, FlowGraph, Format, Heat, Options, SpanSource,
     draw,
@@ -324,7 +327,7 @@ impl Runs {
     }
 
     fn compare(&self, root: Option<&str>) -> Compared<'_> {
-        let requests = self.before.compare_only_requests(&self.after, root);
+        let requests = compare_only_requests(&self.before, &self.after, root);
         if root.is_some() {
             return Compared { requests, ..Compared::default() };
         }

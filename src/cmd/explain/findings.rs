@@ -1,14 +1,12 @@
 //! What is said about one request: the problems that its spans state, its largest rows, and its patterns.
 
-use raftlens_analysis::internal::analysis::RequestReasons;
-use raftlens_analysis::internal::attribution::{Problem, ProblemKind};
-use raftlens_analysis::internal::results::TimeReason;
 use raftlens_analysis::internal::results::figures::count;
 use raftlens_analysis::internal::show::document::Document;
 use raftlens_analysis::internal::show::{findings, is_brief_evidence};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::client_names::STATEMENT_KEYS;
 use raftlens_tracer::analysis::{Analysis, ReasonKind};
+use raftlens_views::internal::one_request::{Problem, ProblemKind, RequestReasons, TimeReason};
 
 use super::rows;
 

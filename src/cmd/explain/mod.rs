@@ -16,16 +16,17 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
 use clap::{Args, ValueEnum};
-use raftlens_analysis::internal::analysis::MainRequest;
 use raftlens_analysis::internal::attribution::{assemble, critical_path, is_store_span};
 use raftlens_analysis::internal::report::catalog;
 use raftlens_analysis::internal::report::catalog::Entry;
 use raftlens_analysis::internal::show::caveats;
 use raftlens_analysis::internal::show::document::Document;
+use raftlens_logs::readers::join;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_net::internal::live::gather::Purpose;
 use raftlens_tracer::analysis::{Analysis, GapKind, Options, Request, Retain};
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
+use raftlens_views::internal::one_request::{MainRequest, main_request};
 use serde_json::{Value, json};
 
 use crate::args::help;
@@ -34,7 +35,6 @@ use crate::cmd::report_args::{ReportArgs, explain_command};
 use crate::input::analysis_args::{AnalysisArgs, check_selection};
 use crate::input::backend::is_live;
 use crate::input::input_options::InputOptions;
-use crate::input::logs::join;
 use crate::input::{WithContext, large_input, read_with_context, trace_id};
 use crate::output::input_names::source_names;
 use crate::output::picture::{FormatArg as PictureFormat, PictureArgs};
@@ -194,7 +194,7 @@ fn records(analysis: &Analysis, assembly: &Assembly<'_>, id: TraceId) -> Vec<Tra
         return vec![id];
     };
     let has_cause =
-        matches!(analysis.main_request(assembly, traced), Some(MainRequest::InStore(_)));
+        matches!(main_request(analysis, assembly, traced), Some(MainRequest::InStore(_)));
     match (id == traced, has_cause) {
         (true, true) => vec![traced],
         (true, false) => vec![analysis.joined_trace(logged), traced],
@@ -298,8 +298,8 @@ struct Trace<'a> {
 
 impl<'a> Trace<'a> {
     fn new(analysis: &'a Analysis, assembly: &'a Assembly<'a>, id: TraceId) -> Result<Self> {
-        let main =
-            analysis.main_request(assembly, id).with_context(|| format!("trace {id} not found"))?;
+        let main = main_request(analysis, assembly, id)
+            .with_context(|| format!("trace {id} not found"))?;
         let mut reads: Vec<&Request> =
             analysis.requests_in(id).iter().filter(|request| request.waits().is_some()).collect();
         reads.sort_by_key(|read| read.start_ns);

@@ -3,9 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use raftlens_analysis::internal::attribution::{
-    Attribution, ProblemKind, ThreadActivity, critical_path, problems,
-};
+use raftlens_analysis::internal::attribution::{Attribution, ThreadActivity, critical_path};
 use raftlens_analysis::internal::results::figures::{count, time_range};
 use raftlens_analysis::internal::results::wait_label;
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
@@ -18,6 +16,7 @@ use raftlens_tracer::analysis::{
 };
 use raftlens_tracer::model::ArcStr;
 use raftlens_views::internal::jaeger_export::JaegerExport;
+use raftlens_views::internal::one_request::{ProblemKind, problems};
 use raftlens_views::internal::statement_rows::add_statement_rows;
 use raftlens_views::internal::waits;
 use serde_json::{Value, json};

@@ -3,11 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
-use raftlens_analysis::internal::analysis::RequestReasons;
-use raftlens_analysis::internal::attribution::{
-    CriticalPath, Problem, Step, StepKind, TimeTable, last_end_ns, problems, sum_of_rows,
-};
-use raftlens_analysis::internal::results::TimeRow;
+use raftlens_analysis::internal::attribution::{CriticalPath, Step, StepKind, last_end_ns};
 use raftlens_analysis::internal::results::figures::{count, time_range};
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::{Document, Table};
@@ -17,6 +13,9 @@ use raftlens_model::internal::duration::write_duration as duration;
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::model::Span;
+use raftlens_views::internal::one_request::{
+    Problem, RequestReasons, TimeRow, TimeTable, problems, request_reasons, sum_of_rows,
+};
 use serde_json::{Value, json};
 
 use super::{rows, tree};
@@ -50,7 +49,7 @@ impl<'a> Requests<'a> {
         roots: Vec<usize>,
     ) -> Self {
         let mut all: Vec<_> =
-            roots.into_iter().map(|root| analysis.reasons(assembly, root)).collect();
+            roots.into_iter().map(|root| request_reasons(analysis, assembly, root)).collect();
 
         // Of equally long requests, `Analysis::main_request` takes the last one too.
         all.sort_by_key(|request| {

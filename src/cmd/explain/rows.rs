@@ -1,10 +1,10 @@
 //! The largest rows of a request's ledger, as a table.
 
-use raftlens_analysis::internal::results::TimeRow;
 use raftlens_analysis::internal::results::figures::{count, percents, whole_percent};
 use raftlens_analysis::internal::show::document::Align::{Left, Right};
 use raftlens_analysis::internal::show::document::Table;
 use raftlens_model::internal::duration::write_duration as duration;
+use raftlens_views::internal::one_request::TimeRow;
 use unicode_width::UnicodeWidthStr as _;
 
 use crate::output::columns::{truncate, truncate_among};

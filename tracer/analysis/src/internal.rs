@@ -3,10 +3,9 @@
 pub mod analysis {
     pub use crate::analysis::breakdown::{Breakdown, NodeBreakdown, SlowGroup, SlowRequest};
     pub use crate::analysis::choice::{ChosenTrace, WhyChosen};
-    pub use crate::analysis::extensions::{Explained, LogIntake, RequestAt, ServiceExplanation};
+    pub use crate::analysis::extensions::LogIntake;
     pub use crate::analysis::index::TraceSummary;
     pub use crate::analysis::missing_stages::missing_stages;
-    pub use crate::analysis::one_trace::{Lead, MainRequest, RequestReasons, first_failure};
     pub use crate::analysis::pipeline::Pipeline;
     pub use crate::analysis::replay::Replayed;
     pub use crate::analysis::rounds::{Round, Rounds, is_selected, top};
@@ -28,13 +27,11 @@ pub mod attribution {
     };
     pub use crate::attribution::extensions::LogAttribution;
     pub use crate::attribution::one_way_tasks::is_one_way_task;
-    pub use crate::attribution::path_breakdown::PathBreakdown;
     pub use crate::attribution::path_breakdown::queues::{
-        QueueWait, RequestSteps, budgeted_steps, late_start_ns,
+        QueueWait, RequestSteps, budgeted_steps, late_start_ns, queue_wait,
     };
     pub use crate::attribution::path_breakdown::repair::assemble;
-    pub use crate::attribution::path_breakdown::rows::{TimeTable, rows, sum_of_rows};
-    pub use crate::attribution::problems::{Problem, ProblemKind, failure, problems};
+    pub use crate::attribution::path_breakdown::{PathBreakdown, Pause};
     pub use crate::attribution::raft::attribution::{
         Attribution, Share, attribute, is_read, is_store_span, is_store_work, is_write, reads,
         reads_and_writes,
@@ -144,9 +141,6 @@ pub mod results {
         Latency, LatencyChange, MeasuredCluster, MeasuredIncident, MeasuredMember, MemberCurve,
         MemberEvents, Plot, Recency, SignalPlot, is_near,
     };
-    pub use crate::results::one_request::{
-        ComparedPart, Comparison, PartChange, TimeReason, TimeRow,
-    };
     pub use crate::results::parts::{MOST_PARTS, joined_rows, parts};
     pub use crate::results::place::list_stores;
     pub use crate::results::read_budget::{ReadBudget, ReadStage, StageTime};
@@ -216,13 +210,13 @@ pub mod stats {
     pub use crate::stats::outcomes::RequestsByOutcome;
     pub use crate::stats::peaks::{Peak, Peaks};
     pub use crate::stats::regression_gate::WorseThan;
-    pub use crate::stats::significance::{Distribution, ln_binomial_tail, ln_normal_tail, z_score};
+    pub use crate::stats::significance::{Distribution, ln_binomial_tail};
     pub use crate::stats::span_hash;
 
     pub mod periods {
         pub use crate::stats::periods::{
-            Period, complement, ends_before, hull, intersection, length, merge, overlap, subtract,
-            touching, widened,
+            Period, complement, hull, intersection, length, merge, overlap, subtract, touching,
+            widened,
         };
     }
 }

@@ -11,6 +11,19 @@ pub mod jaeger_export {
     pub use crate::jaeger_export::{JaegerExport, jaeger_export, write_file};
 }
 
+pub mod one_request {
+    pub use crate::one_request::extensions::{Explained, RequestAt, ServiceExplanation};
+    pub use crate::one_request::problems::{Problem, ProblemKind, failure, problems};
+    pub use crate::one_request::reasons::{
+        Lead, MainRequest, RequestReasons, compare_only_requests, first_failure, main_request,
+        request_reasons,
+    };
+    pub use crate::one_request::results::{
+        ComparedPart, Comparison, PartChange, TimeReason, TimeRow,
+    };
+    pub use crate::one_request::rows::{TimeTable, rows, sum_of_rows};
+}
+
 pub mod request_view {
     pub use crate::request_view::extensions::LogDrawing;
     pub use crate::request_view::wording::{

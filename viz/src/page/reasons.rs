@@ -1,13 +1,12 @@
 //! The text of the cause in the row of a slow or failed request.
 
-use raftlens_analysis::internal::analysis::{Lead, first_failure};
 use raftlens_analysis::internal::attribution::{RequestSteps, Step, assemble};
-use raftlens_analysis::internal::results::TimeReason;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::operation_names::shape;
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_tracer::analysis::{Class, Place, Request};
 use raftlens_tracer::model::{Span, SpanId, Status};
+use raftlens_views::internal::one_request::{Lead, TimeReason, first_failure, request_reasons};
 
 use super::requests::Batch;
 use super::waterfall::span_label;
@@ -96,7 +95,7 @@ fn latency_reason(batch: &Batch, request: &Request, root: &Span) -> Reason {
         return late_wait_reason(request, span_label(&traces, consumer), consumer, wait);
     }
 
-    let reasons = at.map(|at| batch.analysis.reasons(&assembly, at));
+    let reasons = at.map(|at| request_reasons(&batch.analysis, &assembly, at));
     let own = reasons.as_ref().and_then(|reasons| match reasons.lead()? {
         Lead::Own(own) => Some(own),
         Lead::Finding(_) => reasons.most_specific(),

@@ -1,4 +1,4 @@
-//! What the pipeline, and the explanation of one trace, ask the contrib crates.
+//! What the pipeline asks the contrib crate for logs.
 
 use std::collections::BTreeSet;
 
@@ -6,13 +6,10 @@ use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
 use crate::analysis::rounds::{Round, Rounds};
-use crate::attribution::path_breakdown::PathBreakdown;
-use crate::attribution::path_breakdown::rows::{TimeTable, rows};
 use crate::attribution::raft::attribution::Attribution;
 use crate::prepare::window::linked_traces::LinkedTracePart;
 use crate::registry::Slot;
 use crate::registry::registered;
-use crate::results::one_request::{Comparison, TimeReason};
 
 /// Takes logs and metrics through the rounds. Its methods are in the order of the stages.
 #[allow(unused_variables, reason = "the names of the parameters document the defaults")]
@@ -56,43 +53,4 @@ pub(crate) fn logs() -> &'static dyn LogIntake {
 
 pub(crate) fn has_logs() -> bool {
     registered::<dyn LogIntake>().is_some()
-}
-
-/// The rows and the reasons of one request.
-pub struct Explained {
-    pub time: TimeTable,
-    /// The time for which work continued after the response, in nanoseconds.
-    pub outlasted_ns: u64,
-    pub reasons: Vec<TimeReason>,
-}
-
-/// The spans of a request, and the index of its root.
-pub type RequestAt<'a, 'b> = (&'a Assembly<'b>, usize);
-
-/// Explains single requests of services.
-#[allow(unused_variables, reason = "the names of the parameters document the defaults")]
-pub trait ServiceExplanation: Sync {
-    /// Explains one request up to its response.
-    fn explain(&self, assembly: &Assembly<'_>, root: usize) -> Explained {
-        let breakdown = PathBreakdown::new(assembly, root);
-        let rows = rows(assembly, &breakdown);
-        let time = TimeTable { path: breakdown.path, rows };
-        Explained { time, outlasted_ns: breakdown.outlasted_ns, reasons: Vec::new() }
-    }
-
-    /// Compares two requests.
-    fn compare(&self, before: RequestAt<'_, '_>, after: RequestAt<'_, '_>) -> Option<Comparison> {
-        None
-    }
-}
-
-impl ServiceExplanation for () {}
-inventory::collect!(&'static dyn ServiceExplanation);
-
-pub(crate) fn services() -> &'static dyn ServiceExplanation {
-    registered::<dyn ServiceExplanation>().unwrap_or(&())
-}
-
-pub(crate) fn has_services() -> bool {
-    registered::<dyn ServiceExplanation>().is_some()
 }

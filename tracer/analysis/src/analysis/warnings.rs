@@ -7,6 +7,7 @@ use raftlens_model::internal::duration::write_duration as duration;
 use crate::analysis::Analysis;
 use crate::analysis::extensions;
 use crate::analysis::missing_stages::missing_stages;
+use crate::detect::extensions::has_services;
 use crate::detect::totals::Totals;
 use crate::prepare::inputs::InputNote;
 use crate::results::budget::Population;
@@ -28,7 +29,7 @@ const UNLINKED: &str = "a feature of raftlens-tracer is linked only if the progr
 impl Analysis {
     /// Whether the input has requests other than Raft reads and writes, which this build cannot report on.
     pub(crate) fn lacks_services(&self) -> bool {
-        !extensions::has_services() && self.totals.paths.all_durations().count() > 0
+        !has_services() && self.totals.paths.all_durations().count() > 0
     }
 
     /// Returns what was skipped, assumed or could not be applied, one line each.

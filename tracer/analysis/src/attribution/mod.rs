@@ -15,7 +15,6 @@ pub(crate) mod critical_path;
 pub(crate) mod extensions;
 pub(crate) mod one_way_tasks;
 pub(crate) mod path_breakdown;
-pub(crate) mod problems;
 pub(crate) mod raft;
 pub(crate) mod slack;
 pub(crate) mod stacks;

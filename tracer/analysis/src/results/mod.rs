@@ -2,7 +2,6 @@
 //!
 //! These are plain values. Every stage may use them, and they use no stage.
 
-pub(crate) mod backend_finding;
 pub(crate) mod budget;
 pub(crate) mod causality;
 pub(crate) mod cause;
@@ -21,7 +20,6 @@ pub(crate) mod links;
 pub(crate) mod log_facts;
 pub(crate) mod logs;
 pub(crate) mod measured;
-pub(crate) mod one_request;
 pub(crate) mod parts;
 pub(crate) mod place;
 pub(crate) mod read_budget;

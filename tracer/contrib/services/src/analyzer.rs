@@ -27,6 +27,7 @@ use super::select::slow::{Slow, Thresholds};
 use super::steps::StepTimes;
 use super::{budget, compare, detect, keys, render, stated};
 use crate::extract::census::{Durations, ExtractedCensus};
+use crate::tuning::SERVICE_TUNING;
 
 /// Collects the requests of a stream in bounded memory.
 #[derive(Debug, Default)]
@@ -294,7 +295,7 @@ fn slow_and_first(rows: &[Row], slow: &Slow) -> u64 {
             other_first += if row.is_first { row.weight } else { 0.0 };
         }
     }
-    if other_first < others * TUNING.prevalent_share { slow_first } else { 0 }
+    if other_first < others * SERVICE_TUNING.prevalent_share { slow_first } else { 0 }
 }
 
 /// Returns the threshold that a flight recorder applied, in nanoseconds: the shortest request that it

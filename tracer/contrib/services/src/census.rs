@@ -3,8 +3,11 @@
 use std::ops::Range;
 
 use raftlens_analysis::internal::requests::Reasons;
+use raftlens_analysis::internal::results::FindingLabel;
 use raftlens_analysis::internal::results::figures::{RequestLimit, date, time_of_day};
-use raftlens_analysis::{Counts, Finding, Predicate, ReasonKind};
+use raftlens_analysis::{
+    CauseRow, Confidence, Counts, Details, Finding, Impact, Predicate, ReasonKind, ServiceDetails,
+};
 use raftlens_model::TraceId;
 
 /// Minimum ratio of a predicate's frequency in slow requests to that in the others. It rejects
@@ -104,7 +107,7 @@ impl Census {
             .iter()
             .filter(|(value, matches)| !known.contains(value) && is_unexplained(matches));
         for (value, matches) in rare.take(RARE_MAX) {
-            let mut finding = Finding::from_counts(value.clone(), matches.by_latency);
+            let mut finding = finding_from_counts(value.clone(), matches.by_latency);
             finding.evidence.extend(onset(matches, &self.period_ns));
             result.push(finding);
         }
@@ -173,6 +176,29 @@ fn is_unexplained(matches: &MatchCounts) -> bool {
         && matches.slow_alone as f64 >= slow_with as f64 * (1.0 - EXPLAINED_MAX)
 }
 
+/// Builds a finding from request counts alone. Its share is that of the slow requests.
+fn finding_from_counts(predicate: Predicate, counts: Counts) -> Finding {
+    let (slow, all) = (counts.slow_with, counts.slow_with + counts.others_with);
+    Finding {
+        kind: ReasonKind::Attribute,
+        label: FindingLabel::SlowSubset.as_str(),
+        headline: format!("{slow} of the {all} requests with {predicate} are slow"),
+        confidence: Confidence::Likely,
+        impact: Impact {
+            share: slow as f64 / counts.slow.max(1) as f64,
+            affected: slow,
+            counts,
+            row: Some(CauseRow::new(slow, 0, 0)),
+            ..Impact::default()
+        },
+        details: Details::Service(ServiceDetails {
+            predicate: Some(predicate),
+            ..ServiceDetails::default()
+        }),
+        ..Finding::empty()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -192,9 +218,9 @@ mod tests {
         let (correlated, unrelated) = (matches(900, 50, 900), matches(10, 990, 10));
         let in_sample = matches(500, 0, 0).by_latency;
         let findings = vec![
-            Finding::from_counts(region("eu"), in_sample),
-            Finding::from_counts(region("noise"), in_sample),
-            Finding::from_counts(region("call"), unrelated.by_latency),
+            finding_from_counts(region("eu"), in_sample),
+            finding_from_counts(region("noise"), in_sample),
+            finding_from_counts(region("call"), unrelated.by_latency),
         ];
         let counted = [correlated, unrelated.clone(), unrelated]
             .map(|matches| Some(CountedFinding { criterion: None, matches }));

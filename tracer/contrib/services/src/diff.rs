@@ -12,12 +12,12 @@ use foldhash::fast::RandomState;
 use raftlens_analysis::ReasonKind;
 use raftlens_analysis::internal::attribution::PathBreakdown;
 use raftlens_analysis::internal::prepare::service_of;
-use raftlens_analysis::internal::results::{ComparedPart, Comparison, PartChange, TimeReason};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::operation_names::shape;
 use raftlens_model::internal::view::SpanView;
 use raftlens_model::{Attribute, TraceSet, Value};
+use raftlens_views::internal::one_request::{ComparedPart, Comparison, PartChange, TimeReason};
 
 use super::single::time_reasons;
 

@@ -4,7 +4,6 @@ use std::any::Any;
 use std::mem;
 use std::ops::Range;
 
-use raftlens_analysis::internal::analysis::{Explained, RequestAt, ServiceExplanation};
 use raftlens_analysis::internal::attribution::PathBreakdown;
 use raftlens_analysis::internal::detect::{
     OperationName, PathTotals, Search, ServiceDetection, ServiceDetector,
@@ -14,13 +13,14 @@ use raftlens_analysis::internal::prepare::{
 };
 use raftlens_analysis::internal::report::ServiceReporting;
 use raftlens_analysis::internal::requests::Reasons;
-use raftlens_analysis::internal::results::{Comparison, FindingLabel};
+use raftlens_analysis::internal::results::FindingLabel;
 use raftlens_analysis::internal::show::document::Document;
 use raftlens_analysis::internal::show::{ServiceText, Text};
 use raftlens_analysis::{Budget, Finding};
 use raftlens_formats::Threads;
 use raftlens_model::TraceSet;
 use raftlens_model::internal::assemble::Assembly;
+use raftlens_views::internal::one_request::{Comparison, Explained, RequestAt, ServiceExplanation};
 
 use super::analyzer::{Analyzer, Collector};
 use super::census::Census;

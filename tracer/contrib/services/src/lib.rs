@@ -13,7 +13,7 @@
 //! must pass the Mann-Whitney U test or Fisher's exact test, with a Bonferroni correction.
 //!
 //! The thresholds are in `tuning.rs`. `single/` explains one request, `one_run.rs` a profile, and
-//! `diff.rs` compares two requests. `plugin.rs` connects all of that to the analysis.
+//! `diff.rs` compares two requests. `extension.rs` connects all of that to the analysis.
 //!
 //! This is the feature `services` of `raftlens-tracer`. Linking it registers it; it has no API for users.
 #![allow(missing_docs, reason = "only the other crates of raftlens use its items")]
@@ -27,6 +27,7 @@ pub(crate) mod diff;
 pub mod extension;
 pub(crate) mod extract;
 pub mod keys;
+mod normal_distribution;
 pub(crate) mod one_run;
 pub(crate) mod render;
 pub mod select;
@@ -34,3 +35,4 @@ pub mod single;
 mod stated;
 mod steps;
 mod text;
+mod tuning;

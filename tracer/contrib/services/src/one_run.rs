@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use raftlens_analysis::ReasonKind;
 use raftlens_analysis::internal::attribution::CriticalPath;
 use raftlens_analysis::internal::requests::Reasons;
-use raftlens_analysis::internal::results::TimeReason;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::operation_names::is_name_of;
 use raftlens_model::internal::profile::TASK;
 use raftlens_model::{Span, TraceSet, Value};
+use raftlens_views::internal::one_request::TimeReason;
 
 /// The number of steps that are named: as many as fit a report of 24 lines.
 const MAX_STEPS: usize = 3;

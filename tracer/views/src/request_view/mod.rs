@@ -26,13 +26,13 @@ use std::ops::Range;
 
 use foldhash::fast::RandomState;
 use raftlens_analysis::Analysis;
-use raftlens_analysis::internal::analysis::MainRequest;
 use raftlens_analysis::internal::attribution::{CriticalPath, Step, StepKind, assemble};
-use raftlens_analysis::internal::results::TimeRow;
 use raftlens_model::TraceId;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::SpanView as _;
 
+use crate::one_request::reasons::{MainRequest, main_request};
+use crate::one_request::results::TimeRow;
 use rows::span_tree;
 
 pub use elements::{
@@ -175,7 +175,7 @@ impl RequestView {
         trace: TraceId,
         work: &NodeWork,
     ) -> Option<RequestView> {
-        match analysis.main_request(assembly, trace)? {
+        match main_request(analysis, assembly, trace)? {
             MainRequest::InStore(request) if request.is_logged() => {
                 extensions::logs().draw_request(analysis, assembly, request)
             }

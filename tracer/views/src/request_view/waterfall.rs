@@ -1,7 +1,6 @@
 //! The view of a request as a waterfall: the rows that fit a picture, and its largest steps.
 
-use raftlens_analysis::internal::analysis::{MainRequest, RequestReasons};
-use raftlens_analysis::internal::attribution::{Facts, TimeTable};
+use raftlens_analysis::internal::attribution::Facts;
 use raftlens_analysis::internal::prepare::{label_of, service_of};
 use raftlens_analysis::{Analysis, Request};
 use raftlens_model::TraceId;
@@ -12,6 +11,8 @@ use raftlens_model::internal::view::SpanView as _;
 use super::rows::span_tree;
 use super::{RequestView, TreeOptions, with_shapes, wording};
 use crate::jaeger_export::JaegerExport;
+use crate::one_request::reasons::{MainRequest, RequestReasons, main_request, request_reasons};
+use crate::one_request::rows::TimeTable;
 
 /// The number of rows that are listed and marked. More colours would not be told apart.
 const MARKED_ROWS: usize = 3;
@@ -26,9 +27,9 @@ impl RequestView {
         assembly: &Assembly<'_>,
         trace: TraceId,
     ) -> Option<RequestView> {
-        match analysis.main_request(assembly, trace)? {
+        match main_request(analysis, assembly, trace)? {
             MainRequest::Root(root) => {
-                Some(of_request(assembly, &analysis.reasons(assembly, root), None))
+                Some(of_request(assembly, &request_reasons(analysis, assembly, root), None))
             }
             MainRequest::InStore(request) => of_store_request(analysis, assembly, request),
         }
@@ -36,7 +37,7 @@ impl RequestView {
 
     /// Whether the main request of a trace runs in one service, and so has no messages to draw.
     pub fn is_in_one_service(analysis: &Analysis, assembly: &Assembly<'_>, trace: TraceId) -> bool {
-        let Some(MainRequest::Root(root)) = analysis.main_request(assembly, trace) else {
+        let Some(MainRequest::Root(root)) = main_request(analysis, assembly, trace) else {
             return false;
         };
 
@@ -95,7 +96,7 @@ fn of_store_request(
 
     let root = waits.find(request.trace_id, request.span_id)?;
     let error = request.waits().and_then(|waits| describe_error(&waits.facts));
-    let mut view = of_request(waits, &analysis.reasons(waits, root), error);
+    let mut view = of_request(waits, &request_reasons(analysis, waits, root), error);
     if let Some(explanation) = request.explanation() {
         view.subtitle.push(format!("cause: {}", explanation.headline));
     }

@@ -9,7 +9,7 @@
 //! | orphans and enclosed work get parents, once for all requests | `repair.rs` |
 //! | the walk gives disjoint intervals that add up to the request | `../critical_path.rs` |
 //! | polls, watchers and callers of queues pass their time on | `polls.rs`, `waits.rs`, `queues.rs` |
-//! | the intervals are added up by operation and target | `rows.rs` |
+//! | the intervals are added up by operation and target | `one_request/rows.rs` of `raftlens-views` |
 //!
 //! Every output reads its figures here, and there are two. The *self time* of a span is the part that no
 //! child covers. Its *critical-path time* is the part of that for which the request waited. They differ
@@ -18,7 +18,6 @@
 mod polls;
 pub(crate) mod queues;
 pub(crate) mod repair;
-pub(crate) mod rows;
 pub(crate) mod waits;
 
 use std::collections::HashMap;

@@ -32,7 +32,7 @@ impl QueueWait {
 }
 
 /// Returns the queue wait before a node, if it consumes the message of a recorded producer.
-pub(super) fn queue_wait<S: SpanSet>(
+pub fn queue_wait<S: SpanSet>(
     assembly: &Assembly<'_, S>,
     breakdown: &PathBreakdown,
     at: usize,

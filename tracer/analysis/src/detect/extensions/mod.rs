@@ -6,4 +6,4 @@ mod services;
 pub(crate) use logs::logs;
 pub use logs::{LogDetection, LogDetector, LogState};
 pub use services::{Search, ServiceDetection, ServiceDetector};
-pub(crate) use services::{ServiceState, services};
+pub(crate) use services::{ServiceState, has_services, services};

@@ -52,6 +52,10 @@ pub(crate) fn services() -> &'static dyn ServiceDetection {
     registered::<dyn ServiceDetection>().unwrap_or(&())
 }
 
+pub(crate) fn has_services() -> bool {
+    registered::<dyn ServiceDetection>().is_some()
+}
+
 /// The detector for one input. Times are in nanoseconds.
 #[allow(unused_variables, reason = "the names of the parameters document the defaults")]
 pub trait ServiceDetector: Any + Debug + Send + Sync {

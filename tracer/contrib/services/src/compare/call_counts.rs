@@ -11,6 +11,7 @@ use super::candidate::{Basis, Candidate, Context, Suspects};
 use super::effect::{Claim, Rate};
 use super::periods::Periods;
 use crate::extract::series::ComponentKey;
+use crate::tuning::SERVICE_TUNING;
 
 /// Most operations that are examined: those whose additional calls take the most time.
 const EXAMINED_MAX: usize = 8;
@@ -39,7 +40,7 @@ pub(super) fn candidate(cx: &Context<'_>, periods: Periods<'_>) -> Option<Candid
     let mut increases = Vec::new();
     for (operation, calls) in (0..).zip(&traffic.by_operation) {
         let [before, after] = [1, 0].map(|side| traffic.per_request(cx, calls, side));
-        if after >= before * TUNING.volume_ratio {
+        if after >= before * SERVICE_TUNING.volume_ratio {
             let added_ns = (after - before) * normal_ns(cx, calls);
             if slows_its_requests(cx, periods, calls, added_ns * traffic.requests[0]) {
                 increases.push((added_ns, operation, [before, after]));
@@ -117,8 +118,11 @@ fn slows_its_requests(
     }
 
     // A period was searched for, so more is asked of it.
-    let least =
-        if periods == Periods::Baseline { TUNING.min_slowdown } else { TUNING.diffuse_slowdown };
+    let least = if periods == Periods::Baseline {
+        TUNING.min_slowdown
+    } else {
+        SERVICE_TUNING.diffuse_slowdown
+    };
     added_ns >= (total_ns - added_ns) * least && added_ns >= requests * TUNING.min_excess_ns
 }
 
@@ -182,8 +186,8 @@ fn adds_calls(cx: &Context<'_>, operation: u32, callers: &[Placed]) -> bool {
     }
 
     let added = found.own_calls - expected.own_calls;
-    found.own_calls > expected.own_calls * TUNING.volume_ratio
-        && found.all_calls - expected.all_calls >= added * TUNING.max_rerouted_growth
+    found.own_calls > expected.own_calls * SERVICE_TUNING.volume_ratio
+        && found.all_calls - expected.all_calls >= added * SERVICE_TUNING.max_rerouted_growth
 }
 
 /// Whether more requests make the call at all, or at least as often as the target's median does.
@@ -203,6 +207,6 @@ fn is_significant(cx: &Context<'_>, periods: Periods<'_>, calls: &[Placed], test
                 rates[side].add(row.weight, f64::from(u8::from(*count >= least)));
             }
         }
-        rates[0].ln_p_value(rates[1]) < (TUNING.strict_alpha / tests as f64).ln()
+        rates[0].ln_p_value(rates[1]) < (SERVICE_TUNING.strict_alpha / tests as f64).ln()
     })
 }

@@ -10,6 +10,7 @@ use super::periods::Periods;
 use crate::extract::dataset::Dataset;
 use crate::extract::series::{AllSeries, ComponentKey, Observation};
 use crate::select::attributes::{Condition, Split, Splitter};
+use crate::tuning::SERVICE_TUNING;
 
 /// The comparison that produced a candidate.
 #[derive(Clone, Debug, PartialEq)]
@@ -114,12 +115,12 @@ impl Candidate {
         let key = first.map_or(ComponentKey::REQUEST, |effect| effect.key);
         let confidence = match first {
             Some(effect)
-                if effect.auc >= TUNING.confirmed_auc
-                    && effect.ln_p_value < TUNING.strict_alpha.ln() =>
+                if effect.auc >= SERVICE_TUNING.confirmed_auc
+                    && effect.ln_p_value < SERVICE_TUNING.strict_alpha.ln() =>
             {
                 Confidence::Confirmed
             }
-            Some(effect) if effect.auc >= TUNING.likely_auc => Confidence::Likely,
+            Some(effect) if effect.auc >= SERVICE_TUNING.likely_auc => Confidence::Likely,
             _ => Confidence::Possible,
         };
         Candidate { confidence, effects, ..Candidate::new(basis, key, claims, excess_ns) }
@@ -137,7 +138,7 @@ impl Candidate {
         for of_row in calls.chunk_by(|a, b| a.0 == b.0) {
             let row = data.row(of_row[0].0);
             if of_row.iter().any(|(_, call)| row.is_fatal(*call)) {
-                candidate.failure_cost += row.weight * TUNING.failure_cost;
+                candidate.failure_cost += row.weight * SERVICE_TUNING.failure_cost;
             }
             for call in of_row.iter().flat_map(|(_, call)| row.subtree(*call)) {
                 let ns = row.call(call).map_or(0, |call| call.path_ns).max(1) as f64;
@@ -194,8 +195,8 @@ impl Candidate {
         let claimed_ns: f64 =
             self.claims.iter().map(|claim| data.row(claim.row).weight * claim.ns).sum();
         let (requests, total_ns) = (sum(|_| 1.0), sum(|ns| ns as f64));
-        let normal_ns =
-            (total_ns - claimed_ns.max(self.excess_ns)).max(requests * TUNING.noise_floor_ns);
+        let normal_ns = (total_ns - claimed_ns.max(self.excess_ns))
+            .max(requests * SERVICE_TUNING.noise_floor_ns);
         let is_enough = rows.iter().filter(|excess| excess.1 > 0.0).count() >= TUNING.min_requests
             && self.excess_ns >= requests * TUNING.min_excess_ns;
         if is_enough { self.excess_ns / normal_ns } else { 0.0 }
@@ -219,7 +220,7 @@ impl Context<'_> {
     pub(crate) fn is_material(&self, candidate: &Candidate, least_slowdown: f64) -> bool {
         let slowdown = candidate.slowdown(self.data);
         slowdown >= least_slowdown
-            && (candidate.excess_ns >= self.total_ns * TUNING.min_share
+            && (candidate.excess_ns >= self.total_ns * SERVICE_TUNING.min_share
                 || slowdown >= TUNING.extreme_slowdown)
     }
 
@@ -274,7 +275,7 @@ impl Context<'_> {
                 let [now, before] = [series.current(), series.baseline()]
                     .map(|calls| Rate::new(calls, is_slow).fraction());
                 is_unprecedented
-                    || now >= before * TUNING.volume_ratio
+                    || now >= before * SERVICE_TUNING.volume_ratio
                         && self.is_new([&target, series.baseline()], is_slow)
             })
     }

@@ -8,10 +8,12 @@
 
 use raftlens_analysis::Counts;
 use raftlens_analysis::internal::results::FindingLatency;
-use raftlens_analysis::internal::stats::{Distribution, ln_normal_tail, z_score};
+use raftlens_analysis::internal::stats::Distribution;
 use raftlens_analysis::internal::tuning::TUNING;
 
 use crate::extract::series::{ComponentKey, Observation, log_ratio, stratum_quantiles};
+use crate::normal_distribution::{ln_normal_tail, z_score};
+use crate::tuning::SERVICE_TUNING;
 
 /// The quantiles of the target at which the tails are compared.
 const TAIL_QUANTILES: [f64; 5] = [0.0, 0.25, 0.5, 0.75, 0.9];
@@ -60,13 +62,13 @@ impl Effect {
 
     /// Whether the target is slower by enough, and in enough of its calls.
     pub(crate) fn has_regressed(&self) -> bool {
-        self.ratio() >= TUNING.regression_ratio && self.consistent_ns() > 0.0
+        self.ratio() >= SERVICE_TUNING.regression_ratio && self.consistent_ns() > 0.0
     }
 
     /// Whether nearly every call of the target is slower than those of the reference, and beyond the tolerance.
     pub(crate) fn has_shifted(&self) -> bool {
-        self.auc >= TUNING.confirmed_auc
-            && self.ln_p_value < TUNING.strict_alpha.ln()
+        self.auc >= SERVICE_TUNING.confirmed_auc
+            && self.ln_p_value < SERVICE_TUNING.strict_alpha.ln()
             && self.ratio() >= 1.0 + TUNING.min_slowdown
             && self.consistent_ns() > 0.0
     }
@@ -122,7 +124,7 @@ pub(crate) fn compare(
     };
     let sizes = [effective_size(&target, &reference), effective_size(&reference, &target)];
     // At least the slowest request does not count in full.
-    let quantile = TUNING.winsor_quantile.min(1.0 - 1.0 / (sizes[0] + 0.5));
+    let quantile = SERVICE_TUNING.winsor_quantile.min(1.0 - 1.0 / (sizes[0] + 0.5));
     let [above_ns, normal_ns] = distributions(|ns, median_ns| ns - median_ns)
         .map(|distribution| distribution.winsorized_mean(quantile));
     let sum = |value: fn(&(Observation, f64)) -> f64| -> f64 {
@@ -162,7 +164,8 @@ fn ln_p_value([target, reference]: &[Distribution; 2], auc: f64, sizes: [f64; 2]
         );
         // Ranks cannot tell twice the reference's maximum from a hundred times. In a Pareto tail of
         // index 1, a value beyond the maximum is `r` times as large with probability `1 / r`.
-        let beyond = (from - reference.quantile(1.0)).clamp(0.0, TUNING.max_tail_ratio.ln());
+        let beyond =
+            (from - reference.quantile(1.0)).clamp(0.0, SERVICE_TUNING.max_tail_ratio.ln());
         // The maximum of a few values is no tail, so no more values count than the reference has.
         let independent = if quantile == 0.0 { counts.slow_with.min(counts.others) } else { 0 };
         counts.ln_p_value() - independent as f64 * beyond

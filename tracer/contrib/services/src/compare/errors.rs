@@ -12,6 +12,7 @@ use super::periods::Periods;
 use super::subsets::{ROUNDS_MAX, before, join, remove, simultaneous_groups};
 use crate::extract::series::{Observation, Series};
 use crate::select::attributes::Split;
+use crate::tuning::SERVICE_TUNING;
 
 fn has_failed(call: &Observation) -> bool {
     call.score > 0.0
@@ -36,7 +37,8 @@ fn candidate(
 /// Returns the operations whose error rate rose.
 pub(super) fn in_period(cx: &Context<'_>, periods: Periods<'_>) -> Vec<Candidate> {
     // A period was searched for, so more is asked of it.
-    let alpha = if periods == Periods::Baseline { TUNING.alpha } else { TUNING.strict_alpha };
+    let alpha =
+        if periods == Periods::Baseline { TUNING.alpha } else { SERVICE_TUNING.strict_alpha };
 
     let mut found = Vec::new();
     for series in &cx.series.failures {
@@ -44,7 +46,7 @@ pub(super) fn in_period(cx: &Context<'_>, periods: Periods<'_>) -> Vec<Candidate
         let groups = [&*target, &*reference];
         let [now, before] = groups.map(|group| Rate::per_request_rate(group, has_failed));
 
-        if now.fraction() - before.fraction() >= TUNING.min_share
+        if now.fraction() - before.fraction() >= SERVICE_TUNING.min_share
             && now.exceeds(before, alpha / cx.series.failures.len() as f64)
             && cx.is_new(groups, has_failed)
         {
@@ -101,7 +103,7 @@ fn best_attribute(
     calls: &[Observation],
     tests: usize,
 ) -> Option<(Split, [Vec<Observation>; 2])> {
-    let (splits, considered) = cx.splitter.best_splits(calls, TUNING.min_share);
+    let (splits, considered) = cx.splitter.best_splits(calls, SERVICE_TUNING.min_share);
     splits.into_iter().find_map(|split| {
         let groups = simultaneous_groups(cx, split.condition, calls)?;
         let [target, reference] = [0, 1].map(|side| Rate::new(&groups[side], has_failed));
@@ -121,7 +123,7 @@ fn without_attribute(
     let is_fatal =
         |call: &Observation| has_failed(call) && cx.data.row(call.row).is_fatal(call.call);
     let fatal = Rate::per_request_rate(calls, is_fatal).with;
-    let least = (cx.requests * TUNING.min_share).max(TUNING.min_requests as f64);
+    let least = (cx.requests * SERVICE_TUNING.min_share).max(TUNING.min_requests as f64);
 
     // An operation that never succeeds is broken, whoever handles that.
     let is_dead = failed >= least && series.current().iter().all(has_failed);

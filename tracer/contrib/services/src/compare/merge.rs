@@ -15,6 +15,7 @@ use raftlens_analysis::{ComponentPart, Confidence, Pattern};
 use super::candidate::{Basis, Candidate, Context};
 use super::effect::{Claim, Effect};
 use super::subsets::is_of_whole_requests;
+use crate::tuning::SERVICE_TUNING;
 
 /// Most findings that are reported.
 const FINDINGS_MAX: usize = 8;
@@ -58,7 +59,7 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
             owner.into_iter().for_each(|owner| taken_ns[*owner] += claim.ns);
         }
         let is_taken = taken_ns.iter().sum::<f64>()
-            >= claims().map(|claim| claim.ns).sum::<f64>() * TUNING.duplicate_share;
+            >= claims().map(|claim| claim.ns).sum::<f64>() * SERVICE_TUNING.duplicate_share;
         let owner = (0..merged.len()).max_by(|a, b| taken_ns[*a].total_cmp(&taken_ns[*b]));
         let owner = owner.filter(|_| is_taken && candidate.basis != Basis::Global);
 
@@ -67,7 +68,7 @@ pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate>
         let is_bare_failure = |owner: &Candidate| owner.is_outcome() && owner.split.is_none();
         let owner = owner.filter(|owner| !(is_slow_subset && is_bare_failure(&merged[*owner])));
         let is_facet = |owner: usize| {
-            cx.impact_ns(&candidate) >= cx.impact_ns(&merged[owner]) * TUNING.facet_ratio
+            cx.impact_ns(&candidate) >= cx.impact_ns(&merged[owner]) * SERVICE_TUNING.facet_ratio
         };
         match owner {
             Some(owner) if is_facet(owner) => merged[owner].absorb(cx, candidate),
@@ -143,7 +144,7 @@ fn keep_remainder<'a>(
     owner: impl Fn(&Claim) -> Option<&'a Candidate>,
 ) -> bool {
     let ratio = |candidate: &Candidate| candidate.effects.first().map(Effect::ratio);
-    let least = ratio(global).unwrap_or(1.0) * TUNING.split_ratio;
+    let least = ratio(global).unwrap_or(1.0) * SERVICE_TUNING.split_ratio;
     let is_specific =
         |owner: &Candidate| !owner.is_outcome() && ratio(owner).is_none_or(|ratio| ratio >= least);
     let claimed_ns = |claims: &[Claim]| {
@@ -155,7 +156,7 @@ fn keep_remainder<'a>(
     global.excess_ns *= remainder;
     remainder >= TUNING.agreement
         || remainder >= 1.0 - TUNING.agreement
-            && global.slowdown(cx.data) >= TUNING.diffuse_slowdown
+            && global.slowdown(cx.data) >= SERVICE_TUNING.diffuse_slowdown
 }
 
 /// Keeps only the time of requests above the user's threshold; false if none is left.
@@ -218,7 +219,7 @@ impl Candidate {
             let before = cx.data.current().partition_point(|row| row.start_ns < window.since_ns);
             window.until_ns.is_none()
                 && first_ns <= start_ns
-                && before < TUNING.max_ramp_up_requests
+                && before < SERVICE_TUNING.max_ramp_up_requests
         };
         if self.is_limit() && other.window.is_some_and(is_ramp_up) {
             return;

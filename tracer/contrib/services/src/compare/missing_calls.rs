@@ -8,13 +8,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_analysis::Confidence;
-use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_model::SpanKind;
 
 use super::candidate::{Basis, Candidate, Context, Suspects};
 use super::effect::{Claim, Rate};
 use crate::extract::row::{Call, Row};
 use crate::extract::series::ComponentKey;
+use crate::tuning::SERVICE_TUNING;
 
 /// Most operations that one may call, and most different sets of them. An operation with more is a dispatcher,
 /// which has no usual calls. The first is the number of bits in a [`CalleeSet`].
@@ -81,7 +81,7 @@ struct Change {
 pub(super) fn candidates(cx: &Context<'_>) -> Vec<Candidate> {
     let callers = callers(cx);
     let tests: usize = callers.values().map(|caller| caller.tests().len()).sum();
-    let ln_alpha = (TUNING.strict_alpha / tests as f64).ln();
+    let ln_alpha = (SERVICE_TUNING.strict_alpha / tests as f64).ln();
     let requests =
         [cx.requests, cx.data.rows[cx.data.baseline()].iter().map(|row| row.weight).sum()];
 
@@ -217,12 +217,12 @@ impl Caller {
 
         // An optional call, such as the query behind a cache, varies with the traffic. It counts only if it
         // has ceased, while its caller is used as much as before.
-        let was_usual = before.all > 0.0 && before.fraction() <= TUNING.max_omitted_share;
-        let is_as_used =
-            now.all / requests[INPUT] * TUNING.volume_ratio >= before.all / requests[BASELINE];
+        let was_usual = before.all > 0.0 && before.fraction() <= SERVICE_TUNING.max_omitted_share;
+        let is_as_used = now.all / requests[INPUT] * SERVICE_TUNING.volume_ratio
+            >= before.all / requests[BASELINE];
         let has_ceased = spans[INPUT][0] == spans[INPUT][1] && is_as_used;
-        let has_risen = now.fraction() - before.fraction() >= TUNING.min_share
-            && now.exceeds(before, TUNING.strict_alpha);
+        let has_risen = now.fraction() - before.fraction() >= SERVICE_TUNING.min_share
+            && now.exceeds(before, SERVICE_TUNING.strict_alpha);
         if !(was_usual || has_ceased) || !has_risen || self.is_replaced(test) {
             return None;
         }
@@ -263,7 +263,7 @@ impl Caller {
         };
 
         let lost = lacking_share(INPUT) - lacking_share(BASELINE);
-        mean_callees(BASELINE) - mean_callees(INPUT) < lost * TUNING.max_rerouted_growth
+        mean_callees(BASELINE) - mean_callees(INPUT) < lost * SERVICE_TUNING.max_rerouted_growth
     }
 
     /// Returns the expected operation that most of the baseline's spans called.

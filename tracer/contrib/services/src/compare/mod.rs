@@ -29,6 +29,8 @@ use super::extract::series::Series;
 use candidate::{Candidate, Context};
 use periods::Periods;
 
+use crate::tuning::SERVICE_TUNING;
+
 /// Most series that are searched for attributes, outliers and periods: those with the most time above
 /// normal, or the most failures.
 const SEARCHED_MAX: usize = 32;
@@ -74,10 +76,10 @@ fn largest(all: &[Series], size: impl Fn(&Series) -> f64) -> Vec<&Series> {
 /// because that is little and no call is extreme.
 fn potential_ns(cx: &Context<'_>, series: &Series) -> f64 {
     let has_extreme_call = series.current().iter().any(|call| {
-        call.path_ns >= cx.total_ns / cx.requests * TUNING.outlier_slowdown
+        call.path_ns >= cx.total_ns / cx.requests * SERVICE_TUNING.outlier_slowdown
             && call.score >= TUNING.extreme_slowdown.ln()
     });
-    if has_extreme_call || series.potential_ns >= cx.total_ns * TUNING.min_potential_share {
+    if has_extreme_call || series.potential_ns >= cx.total_ns * SERVICE_TUNING.min_potential_share {
         return series.potential_ns;
     }
     0.0

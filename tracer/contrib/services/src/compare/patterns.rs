@@ -17,6 +17,7 @@ use super::effect::{Claim, Rate};
 use super::novelty::is_similar;
 use crate::extract::row::{Call, Detail, Label, Row};
 use crate::extract::series::{ComponentKey, Series};
+use crate::tuning::SERVICE_TUNING;
 
 /// A pattern, and its operation or else the name of a stalled process or of a shared pool.
 type Identity<'a> = (Pattern, u32, &'a str);
@@ -74,10 +75,10 @@ fn candidate(
         labels.chunk_by(|a, b| a.0 == b.0).map(|of_row| data.row(of_row[0].0).weight).sum();
     let median_ns =
         labels.iter().map(|(_, label)| (label.ns as f64, 1.0)).collect::<Distribution>().median();
-    let is_prevalent = requests >= callers * TUNING.prevalent_share;
+    let is_prevalent = requests >= callers * SERVICE_TUNING.prevalent_share;
     let is_dominant = is_prevalent
-        && excess_ns >= (callers_ns - excess_ns) * TUNING.dominant_ratio
-        && median_ns >= TUNING.min_dominant_wait_ns as f64;
+        && excess_ns >= (callers_ns - excess_ns) * SERVICE_TUNING.dominant_ratio
+        && median_ns >= SERVICE_TUNING.min_dominant_wait_ns as f64;
     if !pattern.is_structural() && !is_dominant
         || matches!(&longest.detail, Detail::Stall(stall, _) if !stall.has_backlogs && is_shared_wait(cx, &labels))
     {
@@ -92,9 +93,9 @@ fn candidate(
         .map(|of_row| data.row(of_row[0].0))
         .map(|row| row.weight * row.duration_ns as f64)
         .sum();
-    let is_large_share = excess_ns >= (normal_ns - excess_ns) * TUNING.dominant_ratio
+    let is_large_share = excess_ns >= (normal_ns - excess_ns) * SERVICE_TUNING.dominant_ratio
         || matches!(pattern, Pattern::RepeatedCalls | Pattern::ConcurrencyLimit)
-            && excess_ns >= normal_ns * TUNING.measured_share
+            && excess_ns >= normal_ns * SERVICE_TUNING.measured_share
             && cx.is_large(&candidate);
     if !is_large_share || !cx.is_material(&candidate, 0.0) || candidate.slowdown(data) == 0.0 {
         return None;
@@ -112,7 +113,7 @@ fn candidate(
     let [now, before] = rates(cx, pattern, &labels, all);
     candidate.is_chronic = (pattern == Pattern::RepeatedCalls
         || limit.is_some_and(|limit| limit.is_self_inflicted))
-        && now.fraction() > TUNING.prevalent_share;
+        && now.fraction() > SERVICE_TUNING.prevalent_share;
     candidate.is_in_baseline = Some(is_similar(now, before));
     let is_absent = before.all == 0.0 || now.exceeds(before, TUNING.alpha);
     candidate.is_new = !data.has_baseline()
@@ -223,7 +224,7 @@ fn is_shared_wait(cx: &Context<'_>, labels: &[Labelled<'_>]) -> bool {
         .iter()
         .filter(|component| cx.data.service(component.key.operation) == service);
     let in_span_ns = cx.series.get(*key).map_or(0.0, normal_ns);
-    in_span_ns < own.map(normal_ns).sum::<f64>() * TUNING.min_share
+    in_span_ns < own.map(normal_ns).sum::<f64>() * SERVICE_TUNING.min_share
         || admitted_requests(cx, labels, total_ns, in_span_ns)
 }
 
@@ -252,5 +253,6 @@ fn admitted_requests(
     let period_ns = starts_ns().max().unwrap_or(0) - starts_ns().min().unwrap_or(0);
     let caught = called_ns / stall.total_ns.max(1) as f64;
     let expected = (normal_ns / period_ns.max(1) as f64).max(1.0);
-    transit_ns < inside_ns * TUNING.max_transit_ratio && caught >= expected * TUNING.novelty_ratio
+    transit_ns < inside_ns * SERVICE_TUNING.max_transit_ratio
+        && caught >= expected * TUNING.novelty_ratio
 }

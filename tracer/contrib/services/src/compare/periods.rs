@@ -15,6 +15,7 @@ use super::{call_counts, errors, missing_calls, novelty, slower_service};
 use crate::extract::dataset::Dataset;
 use crate::extract::series::{ComponentKey, Observation, Series};
 use crate::select::change_point::find_window;
+use crate::tuning::SERVICE_TUNING;
 
 /// Most periods of one step, and most that are compared in all. Each comparison reads every call.
 const PERIODS_MAX: usize = 4;
@@ -100,7 +101,7 @@ pub(super) fn candidates(
     let mut main = 0;
     for at in 1..found.len() {
         if consistent_impact_ns(cx, &found[at])
-            > consistent_impact_ns(cx, &found[main]) * TUNING.split_ratio
+            > consistent_impact_ns(cx, &found[main]) * SERVICE_TUNING.split_ratio
         {
             main = at;
         }
@@ -167,7 +168,7 @@ fn slow_leads(cx: &Context<'_>, series: &Series) -> Vec<Lead> {
 }
 
 fn failure_lead(cx: &Context<'_>, series: &Series) -> Option<Lead> {
-    let window = find_window(cx.data, series.current(), TUNING.min_share)?;
+    let window = find_window(cx.data, series.current(), SERVICE_TUNING.min_share)?;
     let [inside, _] = Periods::Window(window, &[]).split(cx.data, series);
     let size = inside.iter().map(|call| call.weight * call.score).sum();
     (!is_brief(window)).then_some(Lead { key: series.key, window, all: Vec::new(), size })
@@ -178,8 +179,8 @@ fn failure_lead(cx: &Context<'_>, series: &Series) -> Option<Lead> {
 fn slow_periods(cx: &Context<'_>, series: &Series) -> Vec<Window> {
     // Whole requests have many steps, so one slow step changes them less.
     let least_difference = match series.key {
-        ComponentKey::REQUEST => TUNING.diffuse_slowdown.ln_1p(),
-        _ => TUNING.regression_ratio.ln(),
+        ComponentKey::REQUEST => SERVICE_TUNING.diffuse_slowdown.ln_1p(),
+        _ => SERVICE_TUNING.regression_ratio.ln(),
     };
 
     let (mut rest, mut found) = (Cow::Borrowed(series.current()), Vec::new());
@@ -202,7 +203,7 @@ fn slow_periods(cx: &Context<'_>, series: &Series) -> Vec<Window> {
 
 /// Whether a period ended too soon to be an incident.
 fn is_brief(window: Window) -> bool {
-    window.until_ns.is_some_and(|ns| ns - window.since_ns < TUNING.min_window_ns)
+    window.until_ns.is_some_and(|ns| ns - window.since_ns < SERVICE_TUNING.min_window_ns)
 }
 
 /// Whether two periods are mostly the same time.

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_analysis::internal::prepare::NONE;
-use raftlens_analysis::internal::stats::{Distribution, ln_normal_tail};
+use raftlens_analysis::internal::stats::Distribution;
 use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_analysis::{ComponentPart, Confidence};
 
@@ -16,6 +16,8 @@ use super::candidate::{Basis, Candidate, Context, Suspects};
 use super::effect::{Effect, compare};
 use super::periods::Periods;
 use crate::extract::series::{ComponentKey, Observation};
+use crate::normal_distribution::ln_normal_tail;
+use crate::tuning::SERVICE_TUNING;
 
 /// Most services that are examined, and most that are reported.
 const EXAMINED_MAX: usize = 16;
@@ -160,12 +162,12 @@ fn is_regression(
     let may_be_noise = main.is_some_and(|it| it.ratio() < TUNING.slow_ratio && !it.has_shifted());
     let (alpha, least_slowdown) = match periods {
         // Noisy neighbours alone slow some calls of a component severalfold, but that costs little overall.
-        Periods::Baseline if may_be_noise => (TUNING.alpha, TUNING.diffuse_slowdown),
+        Periods::Baseline if may_be_noise => (TUNING.alpha, SERVICE_TUNING.diffuse_slowdown),
         Periods::Baseline => (TUNING.alpha, TUNING.min_slowdown),
         Periods::Window(window, _) if window.is_burst() => {
-            (TUNING.strict_alpha, TUNING.outlier_slowdown)
+            (SERVICE_TUNING.strict_alpha, SERVICE_TUNING.outlier_slowdown)
         }
-        Periods::Window(..) => (TUNING.strict_alpha, TUNING.diffuse_slowdown),
+        Periods::Window(..) => (SERVICE_TUNING.strict_alpha, SERVICE_TUNING.diffuse_slowdown),
     };
     let slowdown = candidate.slowdown(cx.data) * score.total_ns() / candidate.excess_ns;
     ln_normal_tail(z_score) < (alpha / services as f64).ln() && slowdown >= least_slowdown
@@ -223,12 +225,12 @@ fn overall_effect(cx: &Context<'_>, periods: Periods<'_>, effects: &[Effect]) ->
     let added_ns: f64 = effects.iter().map(|effect| effect.excess_ns).sum();
     let normal_ns = whole.expected_ns * whole.latency[1].count as f64;
     let least = match periods {
-        Periods::Window(window, _) if window.is_burst() => TUNING.outlier_slowdown,
+        Periods::Window(window, _) if window.is_burst() => SERVICE_TUNING.outlier_slowdown,
         Periods::Baseline if whole.has_shifted() => TUNING.min_slowdown,
-        Periods::Window(..) | Periods::Baseline => TUNING.diffuse_slowdown,
+        Periods::Window(..) | Periods::Baseline => SERVICE_TUNING.diffuse_slowdown,
     };
-    let is_slower = whole.ln_p_value < TUNING.strict_alpha.ln()
-        && whole.consistency() >= TUNING.diffuse_slowdown
+    let is_slower = whole.ln_p_value < SERVICE_TUNING.strict_alpha.ln()
+        && whole.consistency() >= SERVICE_TUNING.diffuse_slowdown
         && whole.shift_ns >= TUNING.min_excess_ns
         && added_ns.min(whole.excess_ns) >= normal_ns * least;
     is_slower.then_some(Effect { claims: Vec::new(), ..whole })
@@ -244,8 +246,8 @@ fn is_widespread(cx: &Context<'_>, periods: Periods<'_>, effects: &[Effect]) -> 
         slower.map(|effect| cx.data.service(effect.key.operation)).collect();
     let last_ns = cx.data.current().last().map_or(0, |row| row.start_ns);
     let is_brief = matches!(periods, Periods::Window(window, _)
-        if window.until_ns.unwrap_or(last_ns).saturating_sub(window.since_ns) < TUNING.min_window_ns);
-    services.len() >= TUNING.min_global_services && !is_brief
+        if window.until_ns.unwrap_or(last_ns).saturating_sub(window.since_ns) < SERVICE_TUNING.min_window_ns);
+    services.len() >= SERVICE_TUNING.min_global_services && !is_brief
 }
 
 /// Whether the median component is slower too, and no regression is out of proportion to it.
@@ -262,11 +264,11 @@ fn is_global(effects: &[Effect], found: &[Candidate]) -> bool {
         .filter(|effect| !is_found(effect))
         .map(|effect| (effect.ratio(), 1.0))
         .collect();
-    if others.len() > 0 && others.quantile(1.0) < TUNING.uniform_ratio {
+    if others.len() > 0 && others.quantile(1.0) < SERVICE_TUNING.uniform_ratio {
         return false;
     }
 
     let ratios = found.iter().filter_map(|candidate| candidate.effects.first()).map(Effect::ratio);
-    median >= TUNING.uniform_ratio
-        && ratios.into_iter().all(|ratio| ratio < median * TUNING.split_ratio)
+    median >= SERVICE_TUNING.uniform_ratio
+        && ratios.into_iter().all(|ratio| ratio < median * SERVICE_TUNING.split_ratio)
 }

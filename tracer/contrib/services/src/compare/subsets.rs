@@ -18,6 +18,7 @@ use super::effect::{Claim, Effect, Rate, compare};
 use crate::extract::series::{ComponentKey, Observation, Series};
 use crate::select::attributes::{Condition, Split};
 use crate::select::outliers::{Mode, second_mode};
+use crate::tuning::SERVICE_TUNING;
 
 /// Most splits per series, such as bad hosts.
 pub(super) const ROUNDS_MAX: usize = 8;
@@ -30,7 +31,8 @@ pub(super) fn candidates(cx: &Context<'_>, all: &[&Series], threads: &Threads) -
         found.partition(|candidate| candidate.split.is_some());
     let (of_requests, of_calls) = of_attributes.into_iter().partition(is_of_whole_requests);
     // Whole requests differ for many reasons, so more is asked of them.
-    for (group, least) in [(of_calls, TUNING.min_slowdown), (of_requests, TUNING.outlier_slowdown)]
+    for (group, least) in
+        [(of_calls, TUNING.min_slowdown), (of_requests, SERVICE_TUNING.outlier_slowdown)]
     {
         found.extend(
             join(cx, group).into_iter().filter(|candidate| cx.is_material(candidate, least)),
@@ -76,7 +78,7 @@ fn peel(cx: &Context<'_>, series: &Series, alpha: f64) -> Vec<Candidate> {
         let mut candidate = Candidate::from_effects(Basis::Outliers, vec![effect]);
 
         // A few fast calls, such as cache hits, do not make the others outliers.
-        let least = if is_minority { TUNING.outlier_slowdown } else { TUNING.slow_ratio };
+        let least = if is_minority { SERVICE_TUNING.outlier_slowdown } else { TUNING.slow_ratio };
         candidate.confidence = if is_minority { Confidence::Likely } else { Confidence::Possible };
         candidate.is_new = cx.is_effect_new(&candidate);
         candidate.window = burst(cx, &target, &reference);
@@ -128,7 +130,8 @@ fn best_attribute(
     observations: &[Observation],
     (mode, alpha): (Option<Mode>, f64),
 ) -> Option<(Split, Effect)> {
-    let (splits, considered) = cx.splitter.best_splits(observations, TUNING.regression_ratio.ln());
+    let (splits, considered) =
+        cx.splitter.best_splits(observations, SERVICE_TUNING.regression_ratio.ln());
     let outliers = |group: &[Observation]| {
         group.iter().filter(|call| mode.is_some_and(|mode| call.score >= mode.score)).count() as f64
     };
@@ -142,11 +145,11 @@ fn best_attribute(
         }
 
         let explains_mode = outliers(&target) >= outliers(observations) * TUNING.agreement
-            || outliers(&target) >= target.len() as f64 * TUNING.outlier_share;
+            || outliers(&target) >= target.len() as f64 * SERVICE_TUNING.outlier_share;
         let effect = compare(key, &target, &reference).filter(|_| explains_mode)?;
-        let is_clean = effect.auc >= TUNING.confirmed_auc;
+        let is_clean = effect.auc >= SERVICE_TUNING.confirmed_auc;
         let is_cause = effect.ratio()
-            >= if is_clean { TUNING.regression_ratio } else { TUNING.split_ratio }
+            >= if is_clean { SERVICE_TUNING.regression_ratio } else { SERVICE_TUNING.split_ratio }
             && effect.ln_p_value < (alpha / considered as f64).ln();
         is_cause.then_some((split, effect))
     })

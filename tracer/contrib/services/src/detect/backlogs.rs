@@ -10,6 +10,8 @@ use std::ops::Range;
 use raftlens_analysis::internal::stats::ln_binomial_tail;
 use raftlens_analysis::internal::tuning::TUNING;
 
+use crate::tuning::SERVICE_TUNING;
+
 /// A backlog is accepted within 1/N of the pause that caused it.
 const BURST_DIVISOR: u64 = 4;
 /// The fewest requests of a backlog, and the fewest that would have arrived during its pause.
@@ -61,7 +63,7 @@ pub(super) fn find(events: &[u64], arrivals: &[u64], least_ns: u64) -> Vec<Range
     let rate_ratio =
         (inside as f64 / share(&incident)) / (outside as f64 / (1.0 - share(&incident)));
     let is_steady =
-        outside >= all / STEADY_DIVISOR && rate_ratio.ln().abs() < TUNING.volume_ratio.ln();
+        outside >= all / STEADY_DIVISOR && rate_ratio.ln().abs() < SERVICE_TUNING.volume_ratio.ln();
     if significant >= TUNING.min_requests && is_steady { pauses } else { Vec::new() }
 }
 

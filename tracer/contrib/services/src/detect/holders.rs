@@ -11,6 +11,7 @@ use raftlens_model::{SpanKind, TraceId};
 use super::median_ns;
 use crate::compare::effect::Claim;
 use crate::extract::row::{Call, Row};
+use crate::tuning::SERVICE_TUNING;
 
 /// A waiter ends within 1/N of the holder's duration after it: it still has its own work to do.
 const RELEASE_DIVISOR: u64 = 10;
@@ -35,7 +36,7 @@ type Placed<'a> = (&'a Row, usize, &'a Call);
 pub(crate) fn find(rows: &[Row], claims: &[&Claim]) -> Option<Holder> {
     let mut is_waiting = vec![false; rows.len()];
     let mut waits = Vec::new();
-    for claim in claims.iter().filter(|claim| claim.ns >= TUNING.min_lock_wait_ns as f64) {
+    for claim in claims.iter().filter(|claim| claim.ns >= SERVICE_TUNING.min_lock_wait_ns as f64) {
         let row = rows.get(claim.row as usize)?;
         let call = row.call(claim.call).filter(|call| call.kind != SpanKind::Client)?;
         is_waiting[claim.row as usize] = true;
@@ -45,13 +46,13 @@ pub(crate) fn find(rows: &[Row], claims: &[&Claim]) -> Option<Holder> {
     let others = rows
         .iter()
         .zip(is_waiting)
-        .filter(|(_, is_waiting)| !is_waiting && waits.len() >= TUNING.min_peers);
+        .filter(|(_, is_waiting)| !is_waiting && waits.len() >= SERVICE_TUNING.min_peers);
     let tasks = long_tasks(others.map(|(row, _)| row), typical_ns / 2);
 
     let mut holders: BTreeMap<u32, Holder> = BTreeMap::new();
     for (claim, row, wait) in waits {
         let ended = tasks.partition_point(|(.., task)| {
-            task.end_ns() <= wait.end_ns().saturating_add(TUNING.simultaneous_ns)
+            task.end_ns() <= wait.end_ns().saturating_add(SERVICE_TUNING.simultaneous_ns)
         });
         for (other, depth, task) in tasks[..ended].iter().rev().take(MAX_COMPARED) {
             if other.process_of(task) != row.process_of(wait) || !releases(task, row, wait) {
@@ -105,7 +106,7 @@ fn long_tasks<'a>(rows: impl Iterator<Item = &'a Row>, least_ns: u64) -> Vec<Pla
 
 /// Returns the time after a task within which its waiters resume, in nanoseconds.
 fn release_ns(task: &Call) -> u64 {
-    (task.duration_ns / RELEASE_DIVISOR).max(TUNING.simultaneous_ns)
+    (task.duration_ns / RELEASE_DIVISOR).max(SERVICE_TUNING.simultaneous_ns)
 }
 
 /// Whether a task ran from the start of a call until that ended or made its next call.

@@ -15,6 +15,7 @@ use raftlens_model::{SpanKind, TraceId};
 
 use super::Detector;
 use crate::extract::row::{Detail, Label, Row};
+use crate::tuning::SERVICE_TUNING;
 
 /// Most statements and most transactions in memory. A longer input is searched period by period.
 const ENTRIES_MAX: usize = 1 << 17;
@@ -67,7 +68,8 @@ impl Locks {
                 continue;
             }
             let (from_ns, to_ns, trace_id) = (call.start_ns(), call.end_ns(), call.trace_id());
-            let is_long = |end_ns: u64| end_ns >= from_ns.saturating_add(TUNING.min_lock_wait_ns);
+            let is_long =
+                |end_ns: u64| end_ns >= from_ns.saturating_add(SERVICE_TUNING.min_lock_wait_ns);
             let parent = request.parent(at).filter(|_| is_write(call.name())).and_then(|parent| {
                 let parent = &request.spans[parent];
                 Some((parent.operation, spans.view(parent.span)?.end_ns()))
@@ -106,7 +108,7 @@ impl Locks {
 impl Detector for Locks {
     fn detect(&self, row: &Row, labels: &mut Vec<Label>) {
         for (at, call) in row.calls.iter().enumerate() {
-            if call.duration_ns >= TUNING.min_lock_wait_ns
+            if call.duration_ns >= SERVICE_TUNING.min_lock_wait_ns
                 && call.children.is_empty()
                 && let Some((trace_id, operation)) =
                     self.holders.get(&(row.trace_id, call.start_ns))
@@ -126,8 +128,9 @@ fn blocked<'a>(
     let mut by_holder: BTreeMap<u32, Vec<(&Statement, &Transaction)>> = BTreeMap::new();
     let mut tolerances_ns = 0.0;
     for wait in waits {
-        let tolerance_ns = ((wait.to_ns - wait.from_ns) as f64 * TUNING.release_fraction) as u64;
-        let tolerance_ns = tolerance_ns.max(TUNING.simultaneous_ns);
+        let tolerance_ns =
+            ((wait.to_ns - wait.from_ns) as f64 * SERVICE_TUNING.release_fraction) as u64;
+        let tolerance_ns = tolerance_ns.max(SERVICE_TUNING.simultaneous_ns);
         tolerances_ns += 2.0 * tolerance_ns as f64;
         let first = transactions.partition_point(|transaction| {
             transaction.end_ns.saturating_add(tolerance_ns) < wait.to_ns
@@ -151,8 +154,8 @@ fn blocked<'a>(
     let coincidence = 1.0 - (-commits * tolerances_ns / waits.len() as f64 / period_ns).exp();
     let length_ns = |wait: &Statement| (wait.to_ns - wait.from_ns) as f64;
     let blocked_ns: f64 = blocked.iter().map(|(wait, _)| length_ns(wait)).sum();
-    let is_lock = blocked.len() >= TUNING.min_peers
-        && blocked_ns >= waits.iter().map(length_ns).sum::<f64>() * TUNING.blocked_share
+    let is_lock = blocked.len() >= SERVICE_TUNING.min_peers
+        && blocked_ns >= waits.iter().map(length_ns).sum::<f64>() * SERVICE_TUNING.blocked_share
         && ln_binomial_tail(blocked.len() as u64, waits.len() as u64, coincidence)
             < TUNING.alpha.ln();
     is_lock.then_some(blocked)
@@ -165,7 +168,7 @@ fn holder_of<'a>(
     ending: impl Iterator<Item = &'a Transaction>,
 ) -> Option<&'a Transaction> {
     let had_written = |transaction: &Transaction| {
-        transaction.write.to_ns.saturating_add(TUNING.min_lock_wait_ns) <= wait.to_ns
+        transaction.write.to_ns.saturating_add(SERVICE_TUNING.min_lock_wait_ns) <= wait.to_ns
     };
     let candidates = ending.filter(|transaction| {
         had_written(transaction) || transaction.write.from_ns <= wait.from_ns

@@ -16,6 +16,7 @@ mod backlogs;
 pub(super) mod holders;
 pub(super) mod limits;
 pub(super) mod locks;
+mod rounding;
 mod siblings;
 pub(super) mod stalls;
 pub(super) mod waits;

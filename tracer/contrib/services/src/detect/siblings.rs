@@ -1,12 +1,13 @@
 //! Detects patterns among the children of one span: N+1, retries and stragglers.
 
 use raftlens_analysis::Pattern;
-use raftlens_analysis::internal::stats::periods::ends_before;
 use raftlens_analysis::internal::tuning::TUNING;
 
 use super::Detector;
+use crate::detect::rounding::ends_before;
 use crate::extract::busy_time::SelfTime;
 use crate::extract::row::{Call, Label, Row};
+use crate::tuning::SERVICE_TUNING;
 
 /// A child span and its index in the row.
 type Child<'a> = (usize, &'a Call);
@@ -60,7 +61,8 @@ fn retries(parent: &Call, calls: &[Child<'_>]) -> Option<Label> {
 fn repeats(row: &Row, calls: &[Child<'_>]) -> Option<Label> {
     let [(_, first), .., (last_at, _)] = calls else { return None };
     let sequential = 1 + calls.windows(2).filter(|pair| is_sequential(pair)).count();
-    if sequential < TUNING.min_peers || (sequential as f64) < calls.len() as f64 * TUNING.agreement
+    if sequential < SERVICE_TUNING.min_peers
+        || (sequential as f64) < calls.len() as f64 * TUNING.agreement
     {
         return None;
     }
@@ -101,7 +103,7 @@ fn straggler(row: &Row, calls: &[Child<'_>]) -> Option<Label> {
     let peers_ns = median_ns(peers());
     let others_end_ns = peers().map(|(_, call)| call.end_ns()).max()?.max(last.start_ns);
     let ns = last.end_ns().saturating_sub(others_end_ns).min(last.subtree_ns);
-    let is_straggler = calls.len() >= TUNING.min_peers
+    let is_straggler = calls.len() >= SERVICE_TUNING.min_peers
         && concurrent as f64 >= (calls.len() - 1) as f64 * TUNING.agreement
         && last.duration_ns as f64 >= peers_ns as f64 * TUNING.slow_ratio
         && ns >= row.least_label_ns();

@@ -16,6 +16,7 @@ use raftlens_model::{SpanKind, TraceId};
 
 use super::{Detector, backlogs, median_ns};
 use crate::extract::row::{Detail, Label, Row, Stall};
+use crate::tuning::SERVICE_TUNING;
 
 /// Most span boundaries and most waits in memory. A longer input is searched period by period.
 const EVENTS_MAX: usize = 1 << 19;
@@ -187,7 +188,7 @@ impl Activity {
     fn has_stalled(&self) -> bool {
         self.stall.count > 1
             && self.delayed_ns > self.other_ns
-            && self.delayed >= self.stall.count + TUNING.min_peers
+            && self.delayed >= self.stall.count + SERVICE_TUNING.min_peers
     }
 
     /// Adds the pauses that only the backlog after them shows, unless requests inside show enough.
@@ -226,8 +227,8 @@ impl Activity {
             let middle_ns = from_ns + length_ns / 2;
             // Times may be rounded to microseconds.
             let first = waits.partition_point(|wait| wait.to_ns.saturating_add(1_000) < to_ns);
-            let grace_ns = (length_ns as f64 * TUNING.resume_fraction) as u64;
-            let resumed_ns = to_ns.saturating_add(grace_ns.max(TUNING.simultaneous_ns));
+            let grace_ns = (length_ns as f64 * SERVICE_TUNING.resume_fraction) as u64;
+            let resumed_ns = to_ns.saturating_add(grace_ns.max(SERVICE_TUNING.simultaneous_ns));
             let ending = waits[first..].iter().take_while(|wait| wait.to_ns <= resumed_ns);
             let resumed: Vec<&Wait> = ending.filter(|wait| wait.from_ns <= middle_ns).collect();
             // Waits that span the second half of the silence are counted by binary search: a scan

@@ -4,12 +4,12 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_analysis::{ComponentPart, Pattern};
 use raftlens_model::SpanKind;
 
 use super::Detector;
 use crate::extract::row::{Call, Label, Row};
+use crate::tuning::SERVICE_TUNING;
 
 /// The detector of waits.
 pub(super) struct Waits;
@@ -29,7 +29,7 @@ impl Detector for Waits {
             let gap_ns = query.map_or(0, |query| query.start_ns.saturating_sub(call.start_ns));
 
             // Even a free connection takes a few milliseconds to check out on a busy host.
-            if gap_ns >= least_ns.max(TUNING.simultaneous_ns) {
+            if gap_ns >= least_ns.max(SERVICE_TUNING.simultaneous_ns) {
                 labels.push(Label::new(Pattern::BeforeFirstCall, at, gap_ns.min(call.path_ns)));
             }
         }
@@ -79,7 +79,8 @@ pub(crate) fn drop_uncontended_gaps(rows: &mut [Row]) {
             let gaps =
                 calls.get(label.call as usize).and_then(|call| operations.get(&call.operation));
             !is_gap(label)
-                || gaps.is_some_and(|gaps| gaps.contended >= gaps.all * TUNING.prevalent_share)
+                || gaps
+                    .is_some_and(|gaps| gaps.contended >= gaps.all * SERVICE_TUNING.prevalent_share)
         });
     }
 }

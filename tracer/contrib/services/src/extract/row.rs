@@ -7,7 +7,6 @@ use std::sync::Arc;
 use raftlens_analysis::internal::attribution::{PathBreakdown, QueueWait, late_start_ns};
 use raftlens_analysis::internal::prepare::{NONE, ResourceIds};
 use raftlens_analysis::internal::stats::periods::overlap;
-use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_analysis::{ComponentPart, Pattern};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::{Gap, SpanSet, SpanView};
@@ -16,6 +15,7 @@ use raftlens_model::{SpanKind, TraceId};
 use super::busy_time::SelfTime;
 use super::delayed_ack::{DELAY_NS, is_delayed};
 use super::statements::is_sql;
+use crate::tuning::SERVICE_TUNING;
 
 /// A span that is on its thread for less than this percentage of its time mostly waits.
 const IDLE_PERCENT: u8 = 50;
@@ -271,7 +271,7 @@ impl Row {
                 // Events at the very ends of a span say less than the child spans between them.
                 && (node.child_count == 0
                     || (gap.duration_ns() as f64)
-                        < span.duration_ns() as f64 * (1.0 - TUNING.min_share)
+                        < span.duration_ns() as f64 * (1.0 - SERVICE_TUNING.min_share)
                     || gap.holder().is_some())
             {
                 let ns = request.own_ns_in(node.span, gap.from_ns..gap.to_ns);
@@ -325,7 +325,7 @@ impl Row {
 
     /// Returns the least time that a wait must take to be labelled, in nanoseconds.
     pub(crate) fn least_label_ns(&self) -> u64 {
-        ((self.duration_ns as f64 * TUNING.label_share) as u64).max(1)
+        ((self.duration_ns as f64 * SERVICE_TUNING.label_share) as u64).max(1)
     }
 
     pub(crate) fn call(&self, at: u32) -> Option<&Call> {

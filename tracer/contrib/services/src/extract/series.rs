@@ -6,11 +6,11 @@ use foldhash::fast::RandomState;
 use raftlens_analysis::ComponentPart;
 use raftlens_analysis::internal::prepare::NONE;
 use raftlens_analysis::internal::stats::Distribution;
-use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_model::SpanKind;
 
 use super::dataset::Dataset;
 use super::row::{Call, Row};
+use crate::tuning::SERVICE_TUNING;
 
 /// The quantile that stands for a stratum's normal time. The lower quartile stays normal while up
 /// to three quarters of the calls are slow.
@@ -112,7 +112,7 @@ impl Strata {
 
 /// Returns the logarithm of the ratio of two durations in nanoseconds, above the noise floor.
 pub(crate) fn log_ratio(ns: f64, reference_ns: f64) -> f64 {
-    ((ns + TUNING.noise_floor_ns) / (reference_ns + TUNING.noise_floor_ns)).ln()
+    ((ns + SERVICE_TUNING.noise_floor_ns) / (reference_ns + SERVICE_TUNING.noise_floor_ns)).ln()
 }
 
 /// Returns a quantile of the time in each stratum that has at least `least` observations.
@@ -218,7 +218,7 @@ fn adopt_unanswered_calls(data: &Dataset, all: &mut BTreeMap<ComponentKey, Vec<O
             data.row(it.row).call(it.call).is_some_and(|call| call.kind == SpanKind::Client)
         };
         let (calls, others): (Vec<Observation>, _) = all[&own].iter().partition(is_client);
-        if calls.len() > all[&transit].len() * TUNING.min_peers {
+        if calls.len() > all[&transit].len() * SERVICE_TUNING.min_peers {
             continue;
         }
         let server_ns = all[&transit].iter().filter_map(|observation| {

@@ -14,6 +14,7 @@ use crate::extract::busy_time::SelfTime;
 use crate::extract::row::{Detail, Label, Row};
 use crate::extract::series::ComponentKey;
 use crate::render::losses::Counted;
+use crate::tuning::SERVICE_TUNING;
 
 /// The common properties of a candidate's calls.
 pub(super) struct Details {
@@ -226,8 +227,8 @@ fn pattern_labels<'a>(cx: &Context<'a>, candidate: &Candidate) -> Vec<RowLabel<'
             group.1.push(RowLabel { at: claim.row, row, label });
         }
     }
-    let least_ns =
-        candidate.claims.iter().map(|claim| claim.ns).sum::<f64>() * TUNING.common_label_share;
+    let least_ns = candidate.claims.iter().map(|claim| claim.ns).sum::<f64>()
+        * SERVICE_TUNING.common_label_share;
     groups
         .into_values()
         .find(|(ns, _)| *ns >= least_ns)

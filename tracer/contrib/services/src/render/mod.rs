@@ -12,7 +12,6 @@ use std::ops::Range;
 use raftlens_analysis::internal::prepare::NONE;
 use raftlens_analysis::internal::results::{ChangedPart, FindingLatency, FindingTable};
 use raftlens_analysis::internal::stats::Bursts;
-use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_analysis::{
     Component, ComponentPart, Confidence, Counts, Details as FindingDetails, Finding, Impact,
     Novelty, Pattern, Place, ServiceDetails, ShareOf,
@@ -26,6 +25,7 @@ use super::extract::series::ComponentKey;
 use super::select::slow::Slow;
 use crate::render::details::Details;
 use crate::render::losses::Counted;
+use crate::tuning::SERVICE_TUNING;
 
 /// Most example traces of a finding.
 const EXAMPLES_MAX: usize = 3;
@@ -37,8 +37,9 @@ const MIN_GUESSED_SHARE: f64 = 0.01;
 /// Returns the rows that a candidate fails or slows noticeably, with their excess time in nanoseconds.
 pub(super) fn affected_rows(cx: &Context<'_>, candidate: &Candidate) -> Vec<(u32, f64)> {
     let mut rows = candidate.per_request(cx.data);
-    let is_noticeable =
-        |(row, ns): &(u32, f64)| *ns >= cx.data.row(*row).net_ns() as f64 * TUNING.noticeable_share;
+    let is_noticeable = |(row, ns): &(u32, f64)| {
+        *ns >= cx.data.row(*row).net_ns() as f64 * SERVICE_TUNING.noticeable_share
+    };
     if !candidate.is_outcome() && rows.iter().any(is_noticeable) {
         rows.retain(is_noticeable);
     }
@@ -151,7 +152,7 @@ fn share_of(cx: &Context<'_>, candidate: &Candidate, slow: &Slow) -> ShareOf {
             !slow.is_delayed.contains(&true)
                 || candidate.is_chronic
                 || candidate.window.is_none()
-                    && candidate.excess_ns > slow.excess_ns * TUNING.volume_ratio
+                    && candidate.excess_ns > slow.excess_ns * SERVICE_TUNING.volume_ratio
         }
     };
     match candidate.is_outcome() || candidate.is_absence() {

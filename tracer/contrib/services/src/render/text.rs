@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 
 use raftlens_analysis::internal::results::figures::{count, dated_time_range};
 use raftlens_analysis::internal::results::{FindingLabel, Window};
-use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_analysis::{
     ComponentPart, Details as FindingDetails, Finding, Pattern, Predicate, ReasonKind, Test,
 };
@@ -24,6 +23,7 @@ use crate::extract::row::{Detail, Label};
 use crate::extract::series::{ComponentKey, Observation};
 use crate::keys;
 use crate::render::losses::Counted;
+use crate::tuning::SERVICE_TUNING;
 
 /// Most attributes, components or operations in one list.
 const LISTED_MAX: usize = 4;
@@ -385,7 +385,7 @@ impl Text<'_> {
     /// Returns the clause for the other steps that have a real part of the row of a regression. A sentence
     /// on the transit time of a service is about all its calls already.
     fn further_steps(&self, first: ComponentKey) -> String {
-        let least_ns = self.counted.total_ns() * TUNING.noticeable_share;
+        let least_ns = self.counted.total_ns() * SERVICE_TUNING.noticeable_share;
 
         let mut further = Vec::new();
         for Effect { key, .. } in &self.candidate.effects {
@@ -458,9 +458,9 @@ impl Text<'_> {
             _ => after.get(after.len() / 2)?,
         };
         let known = before.iter().filter(|version| *version == new).count();
-        let old = before
-            .get(before.len() / 2)
-            .filter(|_| (known as f64) < before.len() as f64 * TUNING.max_early_version_share)?;
+        let old = before.get(before.len() / 2).filter(|_| {
+            (known as f64) < before.len() as f64 * SERVICE_TUNING.max_early_version_share
+        })?;
         Some([old.clone(), new.clone()])
     }
 }

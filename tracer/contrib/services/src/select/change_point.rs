@@ -6,11 +6,12 @@
 //! searched first, and then each end exactly.
 
 use raftlens_analysis::internal::results::Window;
-use raftlens_analysis::internal::stats::ln_normal_tail;
 use raftlens_analysis::internal::tuning::TUNING;
 
 use crate::extract::dataset::Dataset;
 use crate::extract::series::Observation;
+use crate::normal_distribution::ln_normal_tail;
+use crate::tuning::SERVICE_TUNING;
 
 /// Number of cells of the coarse grid.
 const GRID: usize = 128;
@@ -32,7 +33,7 @@ pub(crate) fn find_window(
         sums.push((weights + weight, scores + weight * score));
         squares += weight * score * score;
     }
-    let (count, least) = (starts_ns.len(), TUNING.min_window_requests);
+    let (count, least) = (starts_ns.len(), SERVICE_TUNING.min_window_requests);
     let (weight, score) = sums[count];
     // Returns the between-group sum of squares, and the difference of the means.
     let contrast = |(from, to): (usize, usize)| {
@@ -62,6 +63,6 @@ pub(crate) fn find_window(
     let until_ns = (to + least <= count).then(|| starts_ns[to - 1]);
     let window = Window { since_ns: starts_ns[from], until_ns };
     let is_warm_up = from < TUNING.min_requests && (window.is_burst() || until_ns.is_none());
-    (difference >= least_difference && ln_p_value < TUNING.strict_alpha.ln() && !is_warm_up)
+    (difference >= least_difference && ln_p_value < SERVICE_TUNING.strict_alpha.ln() && !is_warm_up)
         .then_some(window)
 }

@@ -3,10 +3,11 @@
 //! A log-normal distribution is fitted to the lower half of each operation's durations. The
 //! threshold is the first multiple of the median that far more requests exceed than the fit predicts.
 
-use raftlens_analysis::internal::stats::ln_normal_tail;
 use raftlens_analysis::internal::tuning::TUNING;
 
 use super::slow::LEAST_RATIO;
+use crate::normal_distribution::ln_normal_tail;
+use crate::tuning::SERVICE_TUNING;
 
 /// The multiples of the median at which a backend counts requests.
 pub const STEP_LIMITS: [f64; 11] =
@@ -37,7 +38,7 @@ pub fn limits_of_counted(operations: &[CountedOperation]) -> Vec<Option<u64>> {
     let limit_ns = |operation: &CountedOperation| {
         let mut steps = STEP_LIMITS.into_iter().zip(&operation.requests_from[1..]).skip(1);
         let unusual = steps.find(|(ratio, count)| {
-            **count >= TUNING.min_window_requests as f64
+            **count >= SERVICE_TUNING.min_window_requests as f64
                 && **count >= operation.predicted(*ratio) * TUNING.novelty_ratio
         });
         let ratio = unusual.map_or(TUNING.slow_ratio, |(ratio, _)| ratio);

@@ -8,6 +8,7 @@ use raftlens_analysis::internal::stats::{Distribution, ln_binomial_tail};
 use raftlens_analysis::internal::tuning::TUNING;
 
 use crate::extract::series::Observation;
+use crate::tuning::SERVICE_TUNING;
 
 /// The widths `w` that are tried.
 const WIDTHS: [f64; 8] = [2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0];
@@ -40,7 +41,9 @@ pub(crate) fn second_mode(observations: &[Observation]) -> Option<Mode> {
             let upper = above - weighted.fraction_from(score + width.ln());
             let lower_count =
                 scores.len() - scores.partition_point(|other| *other >= score - width.ln());
-            if lower_count < TUNING.min_requests || valley > upper.min(below) * TUNING.max_valley {
+            if lower_count < TUNING.min_requests
+                || valley > upper.min(below) * SERVICE_TUNING.max_valley
+            {
                 continue;
             }
             let trials = count as u64 + (count as f64 * valley / above).round() as u64;

@@ -1,10 +1,9 @@
 //! Turns the patterns of the slowest request into findings, if there are too few requests to compare.
 
 use raftlens_analysis::internal::attribution::{
-    assemble, failure, is_one_way_task, is_store_work, reads_and_writes, request_path,
+    assemble, is_one_way_task, is_store_work, reads_and_writes, request_path,
 };
 use raftlens_analysis::internal::prepare::{component_of, label_of};
-use raftlens_analysis::internal::results::TimeReason;
 use raftlens_analysis::internal::results::figures::percent;
 use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_analysis::{
@@ -14,8 +13,10 @@ use raftlens_analysis::{
 use raftlens_model::TraceSet;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::view::{Key, SpanView as _};
+use raftlens_views::internal::one_request::{TimeReason, failure};
 
 use super::explain;
+use crate::tuning::SERVICE_TUNING;
 
 /// Returns the patterns of the slowest request as findings, if there are too few requests to compare.
 /// `all_ns` is the time of all requests, in nanoseconds.
@@ -88,7 +89,7 @@ pub(crate) fn findings_of_slowest(traces: &TraceSet, requests: u64, all_ns: u64)
     let mut reasons = explain(&assembly, path.root).reasons;
     reasons.retain(|reason| match reason.kind {
         ReasonKind::Pattern(pattern) => pattern != Pattern::OnTheWay,
-        ReasonKind::Pause => reason.share >= TUNING.self_time_share,
+        ReasonKind::Pause => reason.share >= SERVICE_TUNING.self_time_share,
         _ => false,
     });
     reasons.sort_by_key(|reason| !reason.explains_largest_row);

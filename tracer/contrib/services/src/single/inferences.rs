@@ -2,11 +2,11 @@
 
 use raftlens_analysis::internal::attribution::PathBreakdown;
 use raftlens_analysis::internal::prepare::label_of;
-use raftlens_analysis::internal::results::TimeRow;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::coverage::covered_ns;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::view::{SpanSet, SpanView};
+use raftlens_views::internal::one_request::TimeRow;
 
 /// Describes the inferred wait or parent through which the critical path reaches a span.
 pub(super) fn describe<S: SpanSet>(

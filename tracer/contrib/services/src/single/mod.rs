@@ -13,15 +13,16 @@ use std::cmp::Reverse;
 use std::collections::HashSet;
 
 use raftlens_analysis::ComponentPart;
-use raftlens_analysis::internal::analysis::Explained;
-use raftlens_analysis::internal::attribution::{PathBreakdown, TimeTable, rows as breakdown_rows};
-use raftlens_analysis::internal::results::{TimeReason, TimeRow};
-use raftlens_analysis::internal::tuning::TUNING;
+use raftlens_analysis::internal::attribution::PathBreakdown;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::view::SpanSet;
+use raftlens_views::internal::one_request::{
+    Explained, TimeReason, TimeRow, TimeTable, rows as breakdown_rows,
+};
 
 use super::one_run::name_largest_steps;
+use crate::tuning::SERVICE_TUNING;
 
 pub(crate) use findings::findings_of_slowest;
 
@@ -80,7 +81,7 @@ fn explain_breakdown<S: SpanSet>(
 fn is_large(row: &TimeRow) -> bool {
     match row.part {
         ComponentPart::Transit | ComponentPart::Queue => row.share >= patterns::MIN_SHARE,
-        _ => row.share >= TUNING.self_time_share,
+        _ => row.share >= SERVICE_TUNING.self_time_share,
     }
 }
 

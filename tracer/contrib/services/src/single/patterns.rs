@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, HashMap};
 use foldhash::fast::RandomState;
 use raftlens_analysis::internal::attribution::PathBreakdown;
 use raftlens_analysis::internal::prepare::{NONE, component_of, label_of, service_of};
-use raftlens_analysis::internal::results::{TimeReason, TimeRow};
 use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_analysis::{ComponentPart, Pattern, ReasonKind};
 use raftlens_model::ArcStr;
@@ -13,14 +12,16 @@ use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::operation::operation_of;
 use raftlens_model::internal::operation_names::shape;
 use raftlens_model::internal::view::{SpanSet, SpanView, Target};
+use raftlens_views::internal::one_request::{TimeReason, TimeRow};
 
 use crate::detect;
 use crate::extract::row::{Call, Detail, Label, Row};
 use crate::render::patterns::{Callee, pattern_help, pattern_sentence};
+use crate::tuning::SERVICE_TUNING;
 
 /// The least share of a request for a pattern to be a reason: twice that for a label, since no other
 /// request confirms it.
-pub(super) const MIN_SHARE: f64 = 2.0 * TUNING.label_share;
+pub(super) const MIN_SHARE: f64 = 2.0 * SERVICE_TUNING.label_share;
 
 /// Runs the detectors that need one request only, and adds their labels to `rows`.
 pub(super) fn find<S: SpanSet>(

@@ -2,13 +2,14 @@
 
 use raftlens_analysis::internal::attribution::{CriticalPath, PathBreakdown, StepKind};
 use raftlens_analysis::internal::prepare::label_of;
+use raftlens_analysis::internal::results::FindingLabel;
 use raftlens_analysis::internal::results::figures::{count, percent};
-use raftlens_analysis::internal::results::{FindingLabel, TimeReason, TimeRow};
 use raftlens_analysis::{ComponentPart, Pattern, ReasonKind};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::operation::operation_of;
 use raftlens_model::internal::view::{SpanSet, SpanView};
+use raftlens_views::internal::one_request::{TimeReason, TimeRow};
 
 use crate::extract::busy_time::SelfTime;
 use crate::render::advice;

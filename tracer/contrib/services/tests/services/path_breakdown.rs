@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 
 use expect_test::expect;
-use raftlens_analysis::internal::analysis::RequestReasons;
 use raftlens_analysis::internal::attribution::{StepKind, assemble};
-use raftlens_analysis::internal::results::TimeRow;
 use raftlens_analysis::{Analysis, ComponentPart, Options};
 use raftlens_model::SpanKind::{Client, Consumer, Internal, Producer, Server};
 use raftlens_model::{Attribute, Span, Status, TraceSet, Value};
 use raftlens_test_support::snapshot::lines_with;
 use raftlens_test_support::untidy;
+use raftlens_views::internal::one_request::{RequestReasons, TimeRow, request_reasons};
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 
@@ -23,7 +22,7 @@ const LOST: u64 = 999;
 /// Calls `check` with what is known about the first span of a trace.
 fn explained<T>(traces: &TraceSet, check: impl FnOnce(&RequestReasons<'_>) -> T) -> T {
     let analysis = Analysis::from_traces(TraceSet::default(), &Options::default());
-    check(&analysis.reasons(&assemble(traces), 0))
+    check(&request_reasons(&analysis, &assemble(traces), 0))
 }
 
 fn rows(traces: &TraceSet) -> Vec<TimeRow> {

@@ -2,7 +2,6 @@
 
 use std::collections::{HashMap, HashSet};
 
-use raftlens_analysis::internal::analysis::{Lead, RequestReasons};
 use raftlens_analysis::internal::attribution::{CriticalPath, request_path};
 use raftlens_analysis::internal::results::FindingLabel;
 use raftlens_analysis::{ComponentPart, Finding, Pattern, ReasonKind};
@@ -11,6 +10,7 @@ use raftlens_model::internal::operation_names::is_name_of;
 use raftlens_model::internal::view::SpanView as _;
 
 use super::calls::Calls;
+use crate::one_request::reasons::{Lead, RequestReasons};
 use crate::request_view::wording::capitalized;
 
 /// The wait for a slot is searched in this many spans: the call, and its wrappers and caller.

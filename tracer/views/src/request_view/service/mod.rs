@@ -13,10 +13,8 @@ mod self_time;
 
 use std::collections::{HashMap, HashSet};
 
-use raftlens_analysis::internal::analysis::{Lead, RequestReasons};
 use raftlens_analysis::internal::attribution::whole_path;
 use raftlens_analysis::internal::prepare::clocks::{Clocks, node_name};
-use raftlens_analysis::internal::results::TimeReason;
 use raftlens_analysis::{Analysis, ComponentPart, Finding, Pattern, ReasonKind};
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
@@ -24,6 +22,8 @@ use raftlens_model::internal::view::SpanView as _;
 
 use super::wording::{capitalized, counted, trace};
 use super::{Emphasis, RequestView};
+use crate::one_request::reasons::{Lead, RequestReasons, request_reasons};
+use crate::one_request::results::TimeReason;
 use calls::Calls;
 use focus::Focus;
 
@@ -44,7 +44,7 @@ struct Drawing<'a> {
 }
 
 pub(super) fn draw(analysis: &Analysis, assembly: &Assembly<'_>, root: usize) -> RequestView {
-    let reasons = &analysis.reasons(assembly, root);
+    let reasons = &request_reasons(analysis, assembly, root);
     let finding = reasons.findings.first().copied();
 
     let mut calls = Calls::new(assembly, root);

@@ -5,11 +5,11 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use foldhash::fast::RandomState;
-use raftlens_analysis::internal::analysis::{RequestReasons, first_failure};
 use raftlens_analysis::internal::attribution::assemble;
 use raftlens_analysis::{Analysis, Class, Explanation, Finding, Place, Population, Request};
 use raftlens_model::internal::view::SpanView as _;
 use raftlens_model::{Span, Status, TraceId, TraceSet};
+use raftlens_views::internal::one_request::{RequestReasons, first_failure, request_reasons};
 
 use super::analysis::{
     ByTrace, Cause, Classified, Found, RESOLVED_AFTER_NS, Verdict, operation_of, service_of,
@@ -42,7 +42,9 @@ pub(super) fn found(analysis: &Analysis) -> Found {
             (_, Some(explanation)) => {
                 Some(store_cause(request, explanation, service_of(traces, span)))
             }
-            (Verdict::Slow, None) => latency_cause(traces, &analysis.reasons(&assembly, root)),
+            (Verdict::Slow, None) => {
+                latency_cause(traces, &request_reasons(analysis, &assembly, root))
+            }
             (Verdict::Failed, None) => {
                 let spans = failed.get(&span.trace_id).into_iter().flatten().copied();
                 first_failure(spans).map(|first| failure_cause(traces, first))

@@ -9,12 +9,13 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use raftlens_analysis::internal::stats::ln_normal_tail;
 use raftlens_analysis::internal::tuning::TUNING;
 
 use super::{Queue, SLOTS_MAX, Usage};
 use crate::detect::median_ns;
 use crate::extract::row::Limit;
+use crate::normal_distribution::ln_normal_tail;
+use crate::tuning::SERVICE_TUNING;
 
 /// For each call, its wait in nanoseconds and the index of the call whose slot it gets.
 type Waits = Vec<(u64, usize)>;
@@ -31,7 +32,7 @@ pub(super) fn find(calls: &mut [Usage], least_ns: f64) -> Option<Queue> {
         let mut waits = replay(calls, slots);
         let total_ns: f64 = waits.iter().map(|wait| wait.0 as f64).sum();
         let queued = waits.iter().filter(|wait| wait.0 > 0).count();
-        if queued < TUNING.min_queued || total_ns < least_ns {
+        if queued < SERVICE_TUNING.min_queued || total_ns < least_ns {
             break;
         }
         if keep_consistent(calls, &mut waits, queued) < total_ns * TUNING.agreement {
@@ -42,7 +43,7 @@ pub(super) fn find(calls: &mut [Usage], least_ns: f64) -> Option<Queue> {
             median_ns(group.map(|(call, wait)| call.duration_ns().saturating_sub(wait.0)))
         });
         let error = (work_ns as f64 / alone_ns.max(1) as f64).ln();
-        if error.abs() < best.as_ref().map_or(TUNING.regression_ratio.ln(), |best| best.0) {
+        if error.abs() < best.as_ref().map_or(SERVICE_TUNING.regression_ratio.ln(), |best| best.0) {
             best = Some((error.abs(), Limit { slots, work_ns, ..Limit::default() }, waits));
         }
         if error > 0.0 {
@@ -56,7 +57,7 @@ pub(super) fn find(calls: &mut [Usage], least_ns: f64) -> Option<Queue> {
     let waits = queued.into_iter().map(|(call, (ns, before))| (*call, *ns, calls[*before]));
     let waits = waits.filter(|(call, ns, _)| *ns < call.duration_ns()).collect();
     let queue = Queue { limit, waits };
-    let is_limit = queue.waits.len() >= TUNING.min_queued
+    let is_limit = queue.waits.len() >= SERVICE_TUNING.min_queued
         && queue.is_inside_spans(alone_ns, least_ns)
         && !queue.is_behind_pauses(calls);
     is_limit.then_some(queue)
@@ -78,7 +79,7 @@ fn replay(calls: &[Usage], slots: usize) -> Waits {
 fn keep_consistent(calls: &[Usage], waits: &mut [(u64, usize)], queued: usize) -> f64 {
     let is_early = |at: &usize| waits[*at].0 > 0 && waits[*at].0 >= calls[*at].duration_ns();
     let mut ends: Vec<usize> = (0..calls.len()).filter(is_early).collect();
-    if ends.len() as f64 <= queued as f64 * TUNING.min_share {
+    if ends.len() as f64 <= queued as f64 * SERVICE_TUNING.min_share {
         ends.clear();
     }
     let (mut best, mut most_ns, mut from) = (0..0, 0.0, 0);

@@ -12,14 +12,16 @@ use raftlens_analysis::internal::tuning::TUNING;
 use super::{Queue, Usage, by_end};
 use crate::detect::median_ns;
 use crate::extract::row::Limit;
+use crate::tuning::SERVICE_TUNING;
 
 /// Returns the limit of `calls`, if their waits add up to `least_ns` nanoseconds.
 pub(super) fn find(calls: &mut [Usage], least_ns: f64) -> Option<Queue> {
-    let is_fan_out = calls.iter().filter(|call| call.is_parallel).count() >= TUNING.min_peers;
+    let is_fan_out =
+        calls.iter().filter(|call| call.is_parallel).count() >= SERVICE_TUNING.min_peers;
     let delays_ns = calls.iter().map(|call| call.start_ns - ready_ns(call, is_fan_out));
     let delays_ns = delays_ns.filter(|ns| *ns as f64 >= TUNING.min_excess_ns);
     let (delayed, total_ns) = delays_ns.fold((0, 0.0), |sum, ns| (sum.0 + 1, sum.1 + ns as f64));
-    if delayed < TUNING.min_queued || total_ns < least_ns {
+    if delayed < SERVICE_TUNING.min_queued || total_ns < least_ns {
         return None;
     }
     let search = |calls: &mut [Usage]| {
@@ -34,7 +36,7 @@ pub(super) fn find(calls: &mut [Usage], least_ns: f64) -> Option<Queue> {
     }
     // The limit may apply for a part of the input only.
     let stretch = most_delayed(calls, is_fan_out);
-    let is_part = (TUNING.min_queued..calls.len()).contains(&stretch.len());
+    let is_part = (SERVICE_TUNING.min_queued..calls.len()).contains(&stretch.len());
     if is_part { search(&mut calls[stretch]) } else { None }
 }
 
@@ -93,12 +95,12 @@ impl Flights<'_> {
             time_ns[started - ended] += (last.end_ns - now_ns) as f64;
             now_ns = last.end_ns;
         }
-        let least_ns = time_ns[1..].iter().sum::<f64>() * TUNING.min_share;
+        let least_ns = time_ns[1..].iter().sum::<f64>() * SERVICE_TUNING.min_share;
         let mut above_ns = 0.0;
         let is_ceiling = |slots: &usize| {
             let (ns, above) = (time_ns[*slots], above_ns);
             above_ns += ns;
-            ns >= least_ns && above <= ns * TUNING.max_valley
+            ns >= least_ns && above <= ns * SERVICE_TUNING.max_valley
         };
         (1..time_ns.len()).rev().filter(is_ceiling).collect()
     }
@@ -108,8 +110,8 @@ impl Flights<'_> {
         let work_ns = median_ns(self.started.iter().map(Usage::duration_ns));
         // While all slots are taken, one becomes free after this time on average.
         let turn_ns = (work_ns / slots as u64).max(1);
-        let tolerance_ns = ((turn_ns as f64 * TUNING.handoff_fraction) as u64)
-            .clamp(TUNING.noise_floor_ns as u64, TUNING.simultaneous_ns);
+        let tolerance_ns = ((turn_ns as f64 * SERVICE_TUNING.handoff_fraction) as u64)
+            .clamp(SERVICE_TUNING.noise_floor_ns as u64, SERVICE_TUNING.simultaneous_ns);
         let delay_ns = |call: &Usage| call.start_ns - ready_ns(call, is_fan_out);
         let predecessor = |call: &Usage| {
             let before_ns = call.start_ns.saturating_sub(tolerance_ns);
@@ -142,9 +144,10 @@ impl Flights<'_> {
         }
         let handoffs = waits.len() as f64 / due.max(1) as f64;
         let coincidence = 1.0 - (-2.0 * tolerance_ns as f64 / turn_ns as f64).exp();
-        let is_limit = waits.len() >= TUNING.min_queued
-            && handoffs >= TUNING.handoff_share
-            && ln_binomial_tail(waits.len() as u64, due, coincidence) < TUNING.strict_alpha.ln();
+        let is_limit = waits.len() >= SERVICE_TUNING.min_queued
+            && handoffs >= SERVICE_TUNING.handoff_share
+            && ln_binomial_tail(waits.len() as u64, due, coincidence)
+                < SERVICE_TUNING.strict_alpha.ln();
         let handoffs = Some((handoffs, tolerance_ns));
         let limit = Limit { slots, work_ns, handoffs, is_fan_out, ..Limit::default() };
         is_limit.then_some(Queue { limit, waits })

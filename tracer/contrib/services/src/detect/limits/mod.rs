@@ -24,14 +24,15 @@ use raftlens_analysis::internal::attribution::PathBreakdown;
 use raftlens_analysis::internal::prepare::{
     AttributeIds, CalledSystem, NONE, ResourceIds, service_of,
 };
-use raftlens_analysis::internal::stats::periods::ends_before;
 use raftlens_analysis::internal::tuning::TUNING;
 use raftlens_formats::Threads;
 use raftlens_model::internal::view::{SpanSet, SpanView};
 use raftlens_model::{SpanKind, TraceId};
 
 use super::Detector;
+use crate::detect::rounding::ends_before;
 use crate::extract::row::{Detail, Label, Limit, Row};
+use crate::tuning::SERVICE_TUNING;
 
 /// Most calls in memory, and most waits. A longer input is searched period by period.
 const CALLS_MAX: usize = 1 << 16;
@@ -129,11 +130,11 @@ impl Queue {
             let ended = ends_ns.partition_point(|end_ns| *end_ns < call.end_ns);
             let ns = arrived.saturating_sub(ended + self.limit.slots) as f64 * work_ns as f64;
             all_ns += ns;
-            if work_ns / TUNING.first_call_ratio > self.limit.work_ns {
+            if work_ns / SERVICE_TUNING.first_call_ratio > self.limit.work_ns {
                 paused_ns += ns;
             }
         }
-        paused_ns > all_ns * TUNING.max_paused_share
+        paused_ns > all_ns * SERVICE_TUNING.max_paused_share
     }
 }
 
@@ -230,7 +231,7 @@ impl Limits {
 
     /// Finds the period's limits, and forgets its calls.
     pub(crate) fn end_period(&mut self, threads: &Threads) {
-        let least_ns = self.total_ns * TUNING.min_share;
+        let least_ns = self.total_ns * SERVICE_TUNING.min_share;
         let mut groups: Vec<_> = self.groups.drain().collect();
         groups.sort_unstable_by_key(|(key, _)| *key);
 
@@ -297,7 +298,7 @@ impl Limits {
         }
         let [waited_ns, own_ns] =
             [0, 1].map(|at| times_ns.values().map(|times| times[at] as f64).sum::<f64>());
-        limit.is_self_inflicted = own_ns >= waited_ns * TUNING.self_inflicted_share;
+        limit.is_self_inflicted = own_ns >= waited_ns * SERVICE_TUNING.self_inflicted_share;
         let limit = Arc::new(limit);
         for (call, ns, before) in waits.iter().filter(|wait| caller(&wait.0).is_sampled) {
             self.fan_outs.extend(limit.is_fan_out.then_some(call.operation));

@@ -4,18 +4,16 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::RandomState;
+use raftlens_analysis::ComponentPart;
+use raftlens_analysis::internal::attribution::{CriticalPath, PathBreakdown, queue_wait};
+use raftlens_analysis::internal::prepare::{label_of, service_of};
 use raftlens_model::SpanKind;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::operation::operation_of;
 use raftlens_model::internal::operation_names::shape;
 use raftlens_model::internal::view::{SpanSet, SpanView, Target};
 
-use super::PathBreakdown;
-use super::queues::queue_wait;
-use crate::attribution::critical_path::CriticalPath;
-use crate::prepare::names::{label_of, service_of};
-use crate::results::finding::ComponentPart;
-use crate::results::one_request::TimeRow;
+use crate::one_request::results::TimeRow;
 
 /// Where the time of one request went.
 #[derive(Clone, Debug)]
@@ -194,7 +192,11 @@ impl<'b, S: SpanSet> Rows<'_, 'b, S> {
     }
 
     /// Adds a pause. That of a message is its queue wait, whichever span came before it.
-    fn add_pause(&mut self, keys: &[RowKey<'b>], pause: &super::Pause) {
+    fn add_pause(
+        &mut self,
+        keys: &[RowKey<'b>],
+        pause: &raftlens_analysis::internal::attribution::Pause,
+    ) {
         let (assembly, breakdown) = (self.assembly, self.breakdown);
         let [previous, span] = [pause.after, pause.before].map(|at| breakdown.spans[at].span);
         let kind = |span: usize| assembly.traces().view(span).map(SpanView::kind);

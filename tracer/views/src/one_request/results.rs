@@ -1,8 +1,7 @@
 //! Where the time of one request went, and how two requests differ.
 
+use raftlens_analysis::{ComponentPart, ReasonKind};
 use serde::Serialize;
-
-use crate::results::finding::{ComponentPart, ReasonKind};
 
 /// The critical-path time of one operation and target in one request.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -130,7 +129,7 @@ pub struct TimeReason {
 }
 
 impl TimeReason {
-    /// Returns a short term for reports, as [`Finding::label`](crate::analysis::Finding::label) is.
+    /// Returns a short term for reports, as `Finding::label` is.
     pub fn label(&self) -> &'static str {
         self.label
     }

@@ -2,12 +2,11 @@
 
 use std::collections::HashMap;
 
+use raftlens_analysis::internal::attribution::PathBreakdown;
+use raftlens_analysis::internal::prepare::label_of;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::{SpanView as _, logged_problem};
 use raftlens_model::{ArcStr, Span};
-
-use crate::attribution::path_breakdown::PathBreakdown;
-use crate::prepare::names::label_of;
 
 /// How a span states a problem. The most serious kind comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
