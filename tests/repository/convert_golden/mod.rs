@@ -27,7 +27,8 @@ const OUTPUTS: [&str; 4] = [
 
 /// Fixtures without a year or date, which the readers take from the clock. Only their first
 /// conversion is compared, without timestamps and IDs.
-const UNDATED: [&str; 8] = [
+const UNDATED: [&str; 9] = [
+    "etcd.golden",
     "explain-get.txt",
     "explain-join.txt",
     "explain-network.txt",
