@@ -357,6 +357,11 @@ impl Case<'_> {
             EvidenceKind::logged_wait(self.wait),
             meaning.summary.replace("{region}", &region_name(self.wait.region)),
         );
+
+        // Flow control refuses only writes.
+        if diagnosis.cause == Cause::StoreBusy && !self.logged.is_write {
+            return diagnosis.with_topic("refused_reads");
+        }
         let change =
             (diagnosis.cause == Cause::LeaderChange).then(|| self.leader_change()).flatten();
         diagnosis.cite(change)
