@@ -102,7 +102,7 @@ mutants: setup
 soak: setup
 	RAFTLENS_SOAK_SECONDS=600 $(CARGO) test $(RELEASE) -p raftlens-record --features formats,recorder --test recording soak:: -- --nocapture
 	export RAFTLENS_SOAK_SECONDS=600; $(BUILD) test $(RELEASE) -p raftlens-store --test stores killed_at_random -- --ignored --nocapture
-	$(BUILD) test $(RELEASE) -p raftlens-store-sim --test sim seeds::fresh -- --ignored
+	$(BUILD) test $(RELEASE) -p raftlens-store-sim --test sim fresh_ -- --ignored
 	export RAFTLENS_SOAK=1; $(TEST) --test cli -- --ignored every_output_shows_each_cause \
 		more_evidence_keeps_a_right_answer confidence_is_calibrated
 

@@ -169,6 +169,8 @@ pub(crate) mod reason {
     pub const WAITS_FOR_SNAPSHOT: &str = "the replica waits for a snapshot";
     pub(crate) const WAITS_FOR_DATA: &str = "the replica still waits for its data";
     pub const READ_POOL_FULL: &str = "the read pool is full";
+    /// The estimated wait in the read pool is above the threshold of the request.
+    pub const READ_POOL_BUSY: &str = "the estimated wait in the read pool exceeds the threshold";
     pub const SAFE_TS_LAGS: &str = "the safe-ts is behind the read's timestamp";
 }
 
@@ -191,6 +193,7 @@ impl Error {
             Error::KeyNotInRegion { .. } => "key_not_in_region",
             Error::NoRegionForKey { .. } => "no_region_for_key",
             Error::ServerIsBusy { reason: reason::READ_POOL_FULL, .. } => "read_pool_full",
+            Error::ServerIsBusy { reason: reason::READ_POOL_BUSY, .. } => "read_pool_busy",
             Error::ServerIsBusy { .. } => "server_is_busy",
             Error::IsWitness(_) => "is_witness",
             Error::DataIsNotReady { reason: reason::WAITS_FOR_SNAPSHOT, .. } => {

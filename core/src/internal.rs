@@ -7,12 +7,13 @@ pub use crate::codec::{MESSAGE_TYPES, message_type_name};
 pub use crate::local_reader::delegate::StoreMeta;
 pub use crate::local_reader::router::ServerRaftStoreRouter;
 pub use crate::local_reader::{Checked, LocalRead, LocalReader, ReadContext};
+pub use crate::log_writer::{PendingWrite, WriteGroup, WriteTask};
 pub use crate::peer::context::{Effects, PollContext};
 pub use crate::peer::create::load_peer;
 pub use crate::peer::disk_space::DiskSpace;
 pub use crate::peer::{
-    EffectSink, Peer, PeerFsm, Polled, ReplacePeer, Resident, Round, create_peers_on_messages,
-    handle_messages,
+    EffectSink, Peer, PeerFsm, Polled, ReplacePeer, Resident, Round, RoundWait,
+    create_peers_on_messages, handle_messages,
 };
 pub use crate::peer_storage::{
     ApplyState, PeerStorage, RegionState, conf_state, load_region, load_region_state, load_regions,
@@ -34,5 +35,7 @@ pub use crate::trace::thread_meter::ThreadMeter;
 pub use crate::trace::watchdog::Watchdog;
 
 pub mod reason {
-    pub use crate::error::reason::{NEW_LEADER, READ_POOL_FULL, SAFE_TS_LAGS, WAITS_FOR_SNAPSHOT};
+    pub use crate::error::reason::{
+        NEW_LEADER, READ_POOL_BUSY, READ_POOL_FULL, SAFE_TS_LAGS, WAITS_FOR_SNAPSHOT,
+    };
 }

@@ -92,6 +92,7 @@ pub mod internal;
 mod lease;
 #[cfg_attr(feature = "sim", allow(missing_docs, reason = "only the simulator uses these items"))]
 mod local_reader;
+mod log_writer;
 mod merged_region;
 mod occupied_range;
 mod pd;

@@ -57,6 +57,8 @@ struct Table {
     ids: BTreeMap<RegionId, RegionId>,
     /// All current and former peers.
     peers: BTreeSet<(RegionId, PeerId)>,
+    /// The number of times that a region was added, changed or removed.
+    revision: u64,
 }
 
 /// The placement driver: a cluster's regions and their leaders, shared by its stores and clients.
@@ -99,6 +101,12 @@ impl Pd {
     /// All regions, ordered by ID.
     pub fn regions(&self) -> Vec<Arc<Region>> {
         self.with(|table| table.regions.values().map(|known| Arc::clone(&known.region)).collect())
+    }
+
+    /// Returns a number that changes whenever [`Pd::regions`] does.
+    #[doc(hidden)]
+    pub fn revision(&self) -> u64 {
+        self.with(|table| table.revision)
     }
 
     /// Replaces `leader` by the hint `instead`, if there is one. The next leader heartbeat
@@ -153,12 +161,11 @@ impl Pd {
                 |known: &RegionInfo| known.term > 0 || is_older(&region.epoch, &known.region.epoch);
             let is_known = table.regions.get(&region.region_id()).is_some_and(is_newer);
             if !state.is_tombstone && !region.peers.is_empty() && !is_known {
-                table.insert(RegionInfo {
+                table.update(RegionInfo {
                     region: Arc::new(region.clone()),
                     leader: None,
                     term: 0,
                 });
-                table.forget_merged(region);
             }
         });
     }
@@ -191,12 +198,7 @@ impl Pd {
                 if table.regions.get(&region.region_id()).is_some_and(is_old) {
                     return;
                 }
-                table.insert(RegionInfo {
-                    leader: Some(leader),
-                    term,
-                    region: Arc::clone(&region),
-                });
-                table.forget_merged(&region);
+                table.update(RegionInfo { leader: Some(leader), term, region });
             }),
             PdTask::ReportSplit { created } => self.with(|table| {
                 for region in created {
@@ -229,6 +231,19 @@ impl Table {
         self.peers.extend(known.region.peers.iter().map(|peer| (id, peer.peer_id())));
         self.hosts.extend(known.region.peers.iter().map(PeerMeta::store));
         self.regions.insert(id, known);
+        self.revision += 1;
+    }
+
+    /// Takes a report. Most repeat the region, and so need no search for those that it has absorbed.
+    fn update(&mut self, reported: RegionInfo) {
+        let region = Arc::clone(&reported.region);
+        match self.regions.get_mut(&region.region_id()) {
+            Some(known) if known.region == region => *known = reported,
+            _ => {
+                self.insert(reported);
+                self.forget_merged(&region);
+            }
+        }
     }
 
     /// Removes regions that were merged away. The target may have split again before it was
@@ -238,9 +253,10 @@ impl Table {
         let near = all().filter(|region| region.overlaps(reported));
         let merged = near.filter(|region| region.is_superseded_by(all()));
         let merged: Vec<RegionId> = merged.map(Region::region_id).collect();
-        merged.iter().for_each(|region| {
-            self.regions.remove(region);
-        });
+        for region in merged {
+            self.regions.remove(&region);
+            self.revision += 1;
+        }
     }
 }
 

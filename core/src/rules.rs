@@ -216,6 +216,16 @@ rules! {
     B6 = "B6", Linearizability;
     /// A stale read is served only at or below the safe-ts of its peer.
     P14 = "P14", Linearizability;
+    /// A vote or an ack leaves only when its Ready and all earlier ones are durable.
+    W1 = "W1", Linearizability;
+    /// A leader counts its own entry only when that is durable.
+    W2 = "W2", Linearizability;
+    /// No snapshot, split, merge or end of a peer overtakes a pending write of the log.
+    W3 = "W3", Linearizability;
+    /// A follower applies only durable entries.
+    W4 = "W4", Linearizability;
+    /// A sole voter's term is durable before it replicates a write.
+    W5 = "W5", Linearizability;
 }
 
 impl Rule {
@@ -224,6 +234,12 @@ impl Rule {
     /// since a leader read waits for all committed entries.
     pub fn is_covered_by_strict(self) -> bool {
         matches!(self, Rule::T4 | Rule::S2a)
+    }
+
+    /// Whether the rule applies only to a store with a log writer: see
+    /// [`Config::store_io_pool_size`](crate::Config::store_io_pool_size).
+    pub fn needs_log_writer(self) -> bool {
+        matches!(self, Rule::W1 | Rule::W2 | Rule::W3 | Rule::W4 | Rule::W5)
     }
 }
 
@@ -252,7 +268,7 @@ pub struct UnknownRule {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Rules {
     #[cfg(feature = "sim")]
-    off: u64,
+    off: u128,
 }
 
 impl Rules {
@@ -276,13 +292,13 @@ impl Rules {
     #[inline]
     #[doc(hidden)]
     pub fn holds(self, rule: Rule) -> bool {
-        self.off & (1 << rule as u64) == 0
+        self.off & (1 << rule as u32) == 0
     }
 
     /// Disables `rule`, for a simulation.
     #[cfg(feature = "sim")]
     pub const fn without(self, rule: Rule) -> Rules {
-        Rules { off: self.off | 1 << rule as u64 }
+        Rules { off: self.off | 1 << rule as u32 }
     }
 }
 
@@ -292,7 +308,7 @@ mod tests {
 
     #[test]
     fn every_rule_has_its_own_id_and_bit() {
-        assert!(Rule::ALL.len() <= 64);
+        assert!(Rule::ALL.len() <= 128);
         for (index, rule) in Rule::ALL.iter().enumerate() {
             assert_eq!(*rule as usize, index);
             assert_eq!(rule.id().parse(), Ok(*rule));

@@ -154,7 +154,13 @@ fn each_option_in_the_manual_is_accepted() {
 
     assert!(options.len() > 15, "{options:?}");
     for option in options {
-        raftlens_store_sim::script::play(&format!("world {option}\nelect n1"), &[]).expect(option);
+        // A threshold needs a read pool.
+        let preset = if option.starts_with("busy-threshold=") { "tikv" } else { "" };
+        let script = format!("world {preset} {option}\nelect n1");
+
+        let empty_file = |_: &str| Ok(String::new());
+        let script = raftlens_store_sim::script::inline_config(&script, empty_file).unwrap().script;
+        raftlens_store_sim::script::play(&script, &[]).expect(option);
     }
 }
 

@@ -41,10 +41,12 @@ pub(crate) fn script_spans(script: &str) -> TraceSet {
     read_spans(&folder.path().join("script.otlp.jsonl"))
 }
 
+/// Returns the recipes that draw a recorded run. The one of the log writer needs only the source.
 fn recipe_files() -> Vec<PathBuf> {
     let files = fs::read_dir("dot").unwrap().map(|entry| entry.unwrap().path());
     let mut recipes =
         Vec::from_iter(files.filter(|path| path.extension().is_some_and(|it| it == "toml")));
+    recipes.retain(|path| !path.ends_with("log_writer.toml"));
     recipes.sort();
     recipes
 }
@@ -145,7 +147,7 @@ fn the_pictures_of_all_recipes_match_the_store_long_test() {
     assert!(output.status.success(), "`make manual-charts` draws them again: {report:#}");
 
     let recipes = report["recipes"].as_array().unwrap();
-    assert!(recipes.len() >= 9 && recipes.iter().all(|recipe| recipe["picture"].is_string()));
+    assert!(recipes.len() >= 10 && recipes.iter().all(|recipe| recipe["picture"].is_string()));
 
     // The DOT file of a recipe is not checked as a hand-written one.
     assert_eq!(report["charts"].as_array().unwrap().len(), 1, "{report:#}");

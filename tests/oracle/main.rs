@@ -37,7 +37,7 @@ use std::ops::Range;
 
 use properties::{is_named, unsound_findings};
 use run::Run;
-use scenario::Scenario;
+use scenario::{LogWrites, Scenario};
 
 /// The violations of each property, and the number of cases that it was tested on.
 #[derive(Debug, Default)]
@@ -53,8 +53,8 @@ struct Score {
 }
 
 impl Score {
-    fn add(&mut self, seed: u64) {
-        let scenario = Scenario::generate(seed);
+    fn add(&mut self, seed: u64, log_writes: LogWrites) {
+        let scenario = Scenario::generate(seed).with(log_writes);
         let run = self.check(&scenario);
 
         for (index, fault) in scenario.faults.iter().enumerate() {
@@ -112,13 +112,13 @@ fn seeds() -> Range<u64> {
     0..6
 }
 
-fn check_findings(seeds: Range<u64>) {
+fn check_findings(seeds: Range<u64>, log_writes: LogWrites) {
     let mut score = Score::default();
     for seed in seeds.clone() {
-        score.add(seed);
+        score.add(seed, log_writes);
     }
     if seeds.clone().count() == 1 {
-        println!("{}", Scenario::generate(seeds.start).script());
+        println!("{}", Scenario::generate(seeds.start).with(log_writes).script());
     }
 
     let properties = [
@@ -142,11 +142,22 @@ fn check_findings(seeds: Range<u64>) {
 
 #[test]
 fn findings_agree_with_the_simulator() {
-    check_findings(seeds());
+    check_findings(seeds(), LogWrites::RaftThread);
 }
 
 #[test]
 #[ignore = "long: the whole sweep"]
 fn findings_agree_with_the_simulator_long_test() {
-    check_findings(ALL_SEEDS);
+    check_findings(ALL_SEEDS, LogWrites::RaftThread);
+}
+
+#[test]
+fn findings_with_a_log_writer_agree_with_the_simulator() {
+    check_findings(seeds(), LogWrites::Writer);
+}
+
+#[test]
+#[ignore = "long: the whole sweep"]
+fn findings_with_a_log_writer_agree_with_the_simulator_long_test() {
+    check_findings(ALL_SEEDS, LogWrites::Writer);
 }

@@ -67,6 +67,13 @@ impl Fault {
     }
 }
 
+/// The thread that writes the Raft log.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum LogWrites {
+    RaftThread,
+    Writer,
+}
+
 /// One experiment.
 #[derive(Clone, Debug)]
 pub(crate) struct Scenario {
@@ -74,6 +81,7 @@ pub(crate) struct Scenario {
     pub(crate) faults: Vec<Fault>,
     pub(crate) voters: u64,
     learners: u64,
+    log_writes: LogWrites,
     /// The first leader of each region.
     leaders: Vec<u64>,
     /// The read commands, which take turns.
@@ -127,7 +135,21 @@ impl Scenario {
         let interval_ms = rng.random_range(4..=12);
         let longest_ms = *[300, 300, 1500].choose(rng).unwrap();
         let recovery_ms = rng.random_bool(0.85).then(|| rng.random_range(20..longest_ms));
-        Scenario { seed, faults, voters, learners, leaders, reads, interval_ms, recovery_ms }
+        Scenario {
+            seed,
+            faults,
+            voters,
+            learners,
+            log_writes: LogWrites::RaftThread,
+            leaders,
+            reads,
+            interval_ms,
+            recovery_ms,
+        }
+    }
+
+    pub(crate) fn with(self, log_writes: LogWrites) -> Scenario {
+        Scenario { log_writes, ..self }
     }
 
     /// Returns it with faults of `factor` times their size.
@@ -147,8 +169,12 @@ impl Scenario {
     pub(crate) fn script_without(&self, omitted: Option<usize>) -> String {
         let split = SPLITS[self.leaders.len() - 1];
         let Scenario { seed, voters, learners, .. } = self;
+        let writer = match self.log_writes {
+            LogWrites::RaftThread => "",
+            LogWrites::Writer => " store-io-pool-size=1",
+        };
         let mut lines =
-            vec![format!("world seed={seed} voters={voters} learners={learners} {split}")];
+            vec![format!("world seed={seed} voters={voters} learners={learners} {split}{writer}")];
         for (region, leader) in (1..).zip(&self.leaders) {
             lines.push(format!("elect n{leader} r{region}"));
         }

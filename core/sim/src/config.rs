@@ -10,6 +10,7 @@ use raftlens_core::{
 
 use crate::clock::TrueTime;
 use crate::disk::DiskKind;
+use crate::world::zones::Zones;
 
 /// The configuration of a simulated world.
 #[derive(Clone, Debug)]
@@ -50,6 +51,8 @@ pub struct SimConfig {
     pub disk: DiskKind,
     /// Message latency, in nanoseconds.
     pub latency_ns: Range<u64>,
+    /// The zones of the nodes.
+    pub zones: Zones,
     /// Delay before a poll round, in nanoseconds. Messages that arrive meanwhile form one batch.
     pub poll_delay_ns: Range<u64>,
     /// Latency of a synced write, in nanoseconds.
@@ -88,6 +91,7 @@ impl SimConfig {
             watch: None,
             disk: DiskKind::Memory,
             latency_ns: 50_000..700_000,
+            zones: Zones::default(),
             poll_delay_ns: 5_000..150_000,
             disk_ns: 50_000..600_000,
             apply_ns: 10_000..300_000,
@@ -216,6 +220,12 @@ impl SimConfig {
         check_range("voters", self.voters, 1..=9, "from 1 to 9")?;
         check_range("learners", self.learners, 0..=9, "from 0 to 9")?;
         check_range("spares", self.spares, 0..=9, "from 0 to 9")?;
+        check_range("zones", self.zones.count, 1..=self.nodes(), "from 1 to the number of nodes")?;
+        for (name, ns) in
+            [("zone-latency", self.zones.latency_ns), ("zone-jitter", self.zones.jitter_ns)]
+        {
+            check_range(name, ns, 0..=60_000_000_000, "at most a minute, in nanoseconds")?;
+        }
         check_range("clients", self.clients as u64, 0..=1000, "at most 1000")?;
         check_range("keys", self.keys.len() as u64, 1..=100_000, "at least 1")
     }

@@ -80,3 +80,4 @@ pub use self::world::run::{Report, RunConfig, prepare, run, run_in};
 pub use self::world::steer::{RunPath, Situation, Steering, Turn, prepare_path, run_path};
 pub use self::world::story::{Asked, Message, NodeEvent, Operation, ReplicaState, Scene, Story};
 pub use self::world::tally::Tally;
+pub use crate::world::zones::Zones;

@@ -356,8 +356,8 @@ impl Cluster {
         self.network.delay((from, to), delay, &self.runtime);
     }
 
-    /// Adds `delay` to each fsync of a store's Raft log, during which that Raft thread handles nothing
-    /// else. [`Duration::ZERO`] ends that. It also holds for a store that starts later.
+    /// Adds `delay` to each fsync of a store's Raft log, which blocks a Raft thread or the log writer.
+    /// [`Duration::ZERO`] ends that. It also holds for a store that starts later.
     pub fn slow_disk(&self, store: StoreId, delay: Duration) {
         self.disk_delays.lock().unwrap_or_else(PoisonError::into_inner).insert(store, delay);
         if let Some(store) = self.store(store) {

@@ -57,8 +57,14 @@ pub struct Config {
     /// Idle ticks after which a region hibernates and stops sending heartbeats until its next
     /// request. `None` disables hibernation.
     pub hibernate_after_ticks: Option<usize>,
+    /// A peer that has hibernated for an election timeout gets only one of this many ticks. It needs them to report
+    /// to PD, and to notice that it was removed.
+    pub hibernated_tick_interval: u64,
     /// Whether a new commit index is piggybacked on the next message instead of broadcast.
     pub skip_bcast_commit: bool,
+    /// Whether the commit of a new leader's first entry, of a split and of a merge is broadcast even then, as in
+    /// TiKV.
+    pub bcast_urgent_commits: bool,
     /// Free disk space, in bytes, below which the store rejects new writes and its followers reject
     /// replica reads (rule P11). Zero disables the reserve.
     pub disk_reserve_bytes: u64,
@@ -80,6 +86,9 @@ pub struct Config {
     pub raft_pollers: usize,
     /// Number of apply threads.
     pub apply_workers: usize,
+    /// With 0, the Raft threads write the log themselves. With more, they hand it to a log writer and go on, as
+    /// in TiKV. There is one writer whatever the number, because all writes share one log and its fsync.
+    pub store_io_pool_size: usize,
 }
 
 impl Default for Config {
@@ -96,7 +105,9 @@ impl Default for Config {
             read_index_retry_ticks: 4,
             follower_read_max_log_gap: 100,
             hibernate_after_ticks: None,
+            hibernated_tick_interval: 1,
             skip_bcast_commit: true,
+            bcast_urgent_commits: false,
             disk_reserve_bytes: 16 << 20,
             mailbox_capacity: 4096,
             poll_batch: 64,
@@ -107,6 +118,7 @@ impl Default for Config {
             allow_remove_leader: false,
             raft_pollers: 2,
             apply_workers: 1,
+            store_io_pool_size: 0,
         }
     }
 }
@@ -288,6 +300,12 @@ impl Config {
             "hibernate_after_ticks",
             self.hibernate_after_ticks.unwrap_or_default().to_string(),
             "more than heartbeat_ticks and at most 1000000, or none",
+        )?;
+        range(
+            self.hibernated_tick_interval > 0,
+            "hibernated_tick_interval",
+            self.hibernated_tick_interval.to_string(),
+            "at least 1",
         )?;
         range(
             self.follower_read_max_log_gap > 0,

@@ -51,6 +51,8 @@ pub struct Effects {
     pub writes: WriteBatch,
     /// Whether `writes` need an fsync, or may become durable with a later one.
     pub(crate) must_sync: bool,
+    /// Whether the round must wait for `writes` and all earlier ones, even if the store has a log writer.
+    pub(crate) must_wait: bool,
     /// Committed entries to apply, in order.
     pub(crate) apply: Vec<ApplyTask>,
     /// Messages to other regions of this store.
@@ -167,6 +169,18 @@ impl<E: Engine> PollContext<E> {
             self.log.note(work, since + run_queue, now);
         }
         (now, lap)
+    }
+
+    /// Whether the log is written on a thread of its own.
+    pub(crate) fn has_log_writer(&self) -> bool {
+        self.config.store_io_pool_size > 0
+    }
+
+    /// Makes this round wait for its writes and all earlier ones. A snapshot and the end of a peer read and delete
+    /// state in the engine, also on other threads, and must not overtake a write of that state (rule W3).
+    pub(crate) fn await_writes(&mut self) {
+        fail_point!(self.rules, W3 => return);
+        self.effects.must_wait = true;
     }
 
     /// The seed for a new peer's election timeouts.

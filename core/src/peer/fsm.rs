@@ -9,6 +9,7 @@ use crate::error::{Error, reason};
 use crate::peer::Peer;
 use crate::peer::context::PollContext;
 use crate::peer::hibernate::WokenBy;
+use crate::peer::round::Written;
 use crate::request::callback::{Callback, RaftCommand};
 use crate::request::checks::{check_flashback, check_region_epoch, check_term};
 use crate::request::{Body, RaftCmdRequest, ReadCommand, RequestHeader};
@@ -58,10 +59,12 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
                 }
                 PeerMsg::RaftMessage(message) => self.fsm.peer.on_raft_message(self.ctx, *message),
                 PeerMsg::ApplyRes(result) => self.fsm.peer.post_apply(self.ctx, result),
+                PeerMsg::Persisted => self.fsm.peer.on_persist_ready(self.ctx),
                 PeerMsg::Tick => self.on_tick(),
                 PeerMsg::Casual(casual) => self.on_casual(casual),
             }
             self.fsm.peer.watch_leader(self.ctx, reason);
+            self.fsm.peer.choose_commit_broadcast(&self.ctx.config);
             self.fsm.peer.redraw_election_timeout(&self.ctx.config);
         }
     }
@@ -131,6 +134,8 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
 
     fn on_tick(&mut self) {
         let peer = &mut self.fsm.peer;
+        // The message of the log writer may have met a full mailbox, or a frozen peer.
+        peer.on_persist_ready(self.ctx);
         peer.election_waits.tick();
         peer.watch_tick(self.ctx);
         let hibernating = peer.hibernate_on_tick(self.ctx);
@@ -233,7 +238,7 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
     }
 
     /// Handles the peer's Ready, if there is one. Returns true if its writes must be persisted and
-    /// [`PeerFsmDelegate::post_persist`] called.
+    /// [`PeerFsmDelegate::post_write`] called.
     pub(crate) fn collect_ready(&mut self) -> bool {
         let peer = &mut self.fsm.peer;
         if !std::mem::take(&mut self.fsm.has_ready) || !peer.raft_group.has_ready() {
@@ -255,13 +260,16 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
         true
     }
 
-    /// Continues after the writes of the last Ready are persisted.
-    pub(crate) fn post_persist(&mut self) {
+    /// Continues after the writes of the last Ready are persisted, or handed to the log writer.
+    pub(crate) fn post_write(&mut self, written: &Written) {
         if self.fsm.peer.is_gone {
             // raft-rs expects the leader to be a member, which a removed peer no longer is.
             return;
         }
-        self.fsm.peer.on_persisted(self.ctx);
+        match written {
+            Written::Done => self.fsm.peer.on_persisted(self.ctx),
+            Written::Submitted(write) => self.fsm.peer.on_submitted(self.ctx, write.as_ref()),
+        }
         self.fsm.peer.redraw_election_timeout(&self.ctx.config);
         // In a single-voter group, persisting an entry commits it.
         self.fsm.has_ready |= self.fsm.peer.raft_group.has_ready();

@@ -35,6 +35,8 @@ pub struct Hibernation {
     idle_ticks: usize,
     /// Ticks missed while hibernating, to be replayed into raft-rs (rule Hb2).
     missing_ticks: usize,
+    /// Ticks since it began to hibernate.
+    asleep_ticks: usize,
     /// The leader's pending hibernation request.
     request: Option<HibernateRequest>,
 }
@@ -68,6 +70,7 @@ impl<E: Engine> Peer<E> {
     pub(crate) fn hibernate_on_tick(&mut self, ctx: &mut PollContext<E>) -> bool {
         let Some(after_ticks) = ctx.config.hibernate_after_ticks else { return false };
         if self.hibernation.is_asleep {
+            self.hibernation.asleep_ticks = self.hibernation.asleep_ticks.saturating_add(1);
             self.count_missing_tick(&ctx.config);
             return true;
         }
@@ -78,6 +81,13 @@ impl<E: Engine> Peer<E> {
         // This replaces the tick, whose heartbeats would wake the followers that have just agreed.
         self.propose_hibernation(ctx);
         true
+    }
+
+    /// Whether this peer can do without most ticks. After an election timeout, its promise not to vote has run out
+    /// and it has counted all that it replays (rule Hb2). The former peers of a merged region are still probed
+    /// (rule F1).
+    pub(super) fn can_skip_ticks(&self, config: &Config) -> bool {
+        self.hibernation.asleep_ticks >= config.election_ticks && self.merging.taken.is_empty()
     }
 
     /// Counts a missed tick, leaving time after the next one for a woken leader's heartbeat (rule
@@ -98,7 +108,7 @@ impl<E: Engine> Peer<E> {
             && self.proposals.is_empty()
             && self.forwarded_reads.is_empty()
             && raft.lead_transferee.is_none()
-            && self.unpersisted.is_none();
+            && self.log_writes.is_idle();
         let is_fully_applied = raft.raft_log.last_index() == last
             && self.storage().commit_index() == last
             && self.storage().applied_index() == last
@@ -143,7 +153,7 @@ impl<E: Engine> Peer<E> {
             self.storage().last_index() == at.index && self.storage().commit_index() == at.index;
         let is_idle = self.pending_reads.is_empty()
             && self.lagging_reads.is_empty()
-            && self.unpersisted.is_none();
+            && self.log_writes.is_idle();
         if ctx.config.hibernate_after_ticks.is_none()
             || !is_from_leader
             || !is_caught_up

@@ -7,6 +7,7 @@
 //! A read passes through `fsm`, `propose`, `read/inspect`, and then `read/read_local` or
 //! `read/read_index`. It returns through `ready`, `read/apply_reads` and `read/response_read`.
 
+mod commit_broadcast;
 pub(crate) mod context;
 pub(crate) mod create;
 pub(crate) mod create_on_message;
@@ -26,6 +27,7 @@ mod round;
 mod step;
 #[cfg(test)]
 mod tests;
+mod unpersisted;
 mod write;
 mod write_spans;
 
@@ -50,6 +52,7 @@ pub use self::round::Polled;
 pub use self::round::ReplacePeer;
 pub use self::round::Resident;
 pub use self::round::Round;
+pub use self::round::RoundWait;
 pub use self::round::create_peers_on_messages;
 pub use self::round::handle_messages;
 use crate::clock::Instant;
@@ -65,6 +68,7 @@ use crate::peer::election::ElectionWaits;
 use crate::peer::group_facts::GroupFacts;
 use crate::peer::lease_spans::LeaseTraces;
 use crate::peer::read::queue::ReadIndexQueue;
+use crate::peer::unpersisted::LogWrites;
 use crate::peer::write_spans::{TracedAppend, TracedWrite};
 use crate::peer_storage::{ApplyState, PeerStorage};
 use crate::region::{PeerMeta, Region};
@@ -239,6 +243,8 @@ pub struct Peer<E: Engine> {
     pub(crate) last_applying_index: u64,
     /// The index of the last split that is known to be committed (rule M1).
     pub last_committed_split_index: u64,
+    /// The index of the last entry whose commit this peer broadcasts in any case.
+    last_urgent_index: u64,
     /// Merge state, as source and as target.
     pub merging: Merging,
     /// State of incoming snapshots.
@@ -254,8 +260,10 @@ pub struct Peer<E: Engine> {
     pub(crate) silent_ticks: usize,
     /// Senders that are not members in this peer's view of the region.
     pub(crate) senders: BTreeMap<u64, PeerMeta>,
-    /// The Ready whose writes are being persisted.
-    pub(crate) unpersisted: Option<raft::Ready>,
+    /// The Ready of this round, until its writes are persisted or handed to the log writer.
+    pub(crate) collected: Option<raft::Ready>,
+    /// The Readies that were handed to the log writer.
+    pub(crate) log_writes: LogWrites,
     /// Read contexts that the leader answered from its lease (rule P13).
     pub(crate) lease_responses: Vec<Vec<u8>>,
     /// ReadIndex requests of other peers (gap H5).
@@ -319,6 +327,7 @@ impl<E: Engine> Peer<E> {
             traced_appends: Vec::new(),
             last_applying_index: applied_index,
             last_committed_split_index: 0,
+            last_urgent_index: 0,
             merging: Merging::default(),
             snapshots: Snapshots::default(),
             is_gone: false,
@@ -327,7 +336,8 @@ impl<E: Engine> Peer<E> {
             created_in_conf_ver: 0,
             silent_ticks: 0,
             senders: BTreeMap::new(),
-            unpersisted: None,
+            collected: None,
+            log_writes: LogWrites::default(),
             lease_responses: Vec::new(),
             forwarded_reads: ForwardedReads::default(),
             hibernation: Hibernation::default(),

@@ -15,6 +15,7 @@ use crate::peer::election::is_transfer_vote;
 use crate::peer::read::queue::{Confirmation, ReadIndexRequest};
 use crate::peer_storage::{MergeStatus, RegionState, TombstoneReason, put_region_state};
 use crate::region::{PeerMeta, PeerRole};
+use crate::router::message::RaftMessage;
 
 impl<E: Engine> Peer<E> {
     /// Without rule R1, a leader answers a ReadIndex request before a quorum has confirmed it.
@@ -111,5 +112,28 @@ impl<E: Engine> Peer<E> {
         put_region_state(&tombstone, &mut ctx.effects.writes);
         ctx.effects.must_sync = true;
         self.end_merged(ctx, by);
+    }
+
+    /// Without rule W1, votes and acks leave before their Ready is durable.
+    pub(super) fn send_before_durable(
+        &mut self,
+        ctx: &mut PollContext<E>,
+        messages: &mut Vec<RaftMessage>,
+    ) {
+        self.send_messages(ctx, std::mem::take(messages));
+    }
+
+    /// Without rule W2, a leader counts its own entries before they are durable.
+    pub(super) fn count_own_entries_at_once(&mut self, ready_number: u64) {
+        if self.is_leader() {
+            self.raft_group.on_persist_ready(ready_number);
+        }
+    }
+
+    /// Without rule W4, a follower applies committed entries before they are durable.
+    pub(super) fn apply_before_durable(&mut self, ready_number: u64) {
+        if !self.is_leader() {
+            self.raft_group.on_persist_ready(ready_number);
+        }
     }
 }

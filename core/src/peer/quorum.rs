@@ -130,6 +130,13 @@ impl<E: Engine> Peer<E> {
         }
     }
 
+    /// Notes the quorums that an asynchronous fsync of this leader has completed.
+    pub(super) fn note_own_fsync(&mut self, committed_before: u64) {
+        if self.is_leader() && stage_spans_enabled() {
+            self.note_write_quorums(self.meta.id, committed_before, None);
+        }
+    }
+
     fn note_read_quorums(&mut self, from: u64, rounds: &[ReadRound], step: &Span) {
         // raft-rs ignores an ack from a lower term.
         let Some(own_round) = rounds.last() else { return };
@@ -175,7 +182,7 @@ impl<E: Engine> Peer<E> {
             let proposal = &self.proposals[position];
             let Some(write) = &proposal.traced else { continue };
 
-            // A Raft thread steps no message during an fsync. An ack that arrived meanwhile was early.
+            // An ack that arrived before the fsync ended was early, even if it is stepped only now.
             let is_fsync_last =
                 received_at.zip(write.persisted_at).is_some_and(|(ack, fsync)| ack < fsync);
             let completed_by = if is_fsync_last { self.meta.id } else { from };

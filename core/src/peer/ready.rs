@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use raft::StateRole;
 use raft::eraftpb::Entry;
+use raft::{Ready, StateRole};
 
 use crate::apply::{ApplyRes, RegionChange};
 use crate::engine::Engine;
@@ -28,6 +28,8 @@ impl<E: Engine> Peer<E> {
         for _ in ready.read_states() {
             record!("ReadState", "Peer", from = "Ready", fields = "index|request_ctx");
         }
+
+        ctx.effects.must_wait |= self.must_await_write(&ready);
 
         let role_changed = ready.ss().is_some();
         if let Some(state) = ready.ss() {
@@ -54,6 +56,7 @@ impl<E: Engine> Peer<E> {
         ctx.end_work(work, since);
 
         self.handle_raft_committed_entries(ctx, ready.take_committed_entries());
+        self.keep_unpersisted_entries_cached(ctx);
         if let Err(error) =
             self.raft_group.mut_store().append(ready.entries(), &mut ctx.effects.writes)
         {
@@ -61,22 +64,20 @@ impl<E: Engine> Peer<E> {
             ctx.effects.fault = Some(Error::Engine(error.to_string()));
         }
         ctx.effects.must_sync |= ready.must_sync();
-        self.unpersisted = Some(ready);
+        self.collected = Some(ready);
     }
 
     /// Continues after the writes of the last Ready are persisted.
     pub(crate) fn on_persisted(&mut self, ctx: &mut PollContext<E>) {
-        let Some(mut ready) = self.unpersisted.take() else { return };
+        let Some(mut ready) = self.collected.take() else { return };
+
+        // The log writer keeps the order, so the earlier Readies are durable too.
+        self.release_durable_readies(ctx);
         let messages = ready.take_persisted_messages();
         self.send_raft_messages(ctx, messages);
-        self.traced_appends.clear();
-        self.record_persisted(ctx, ready.entries());
-        fail_point!(self, L12, start_lease_late, ctx, &ready);
-        if ready.ss().is_some() {
-            // Requests of the previous term or leader will get no response (rule T9).
-            self.message_traces.clear();
-            self.lease_responses.clear();
-        }
+        self.record_persisted(ctx, ready.entries(), None);
+        self.end_ready(ctx, &ready);
+
         let mut light = self.raft_group.advance_append(ready);
         if let Some(commit) = light.commit_index() {
             let before = self.storage().commit_index();
@@ -87,6 +88,17 @@ impl<E: Engine> Peer<E> {
         let messages = light.take_messages();
         self.send_raft_messages(ctx, messages);
         self.handle_raft_committed_entries(ctx, light.take_committed_entries());
+    }
+
+    /// Forgets what only the messages of this Ready needed.
+    pub(super) fn end_ready(&mut self, ctx: &PollContext<E>, ready: &Ready) {
+        self.traced_appends.clear();
+        fail_point!(self, L12, start_lease_late, ctx, ready);
+        if ready.ss().is_some() {
+            // Requests of the previous term or leader will get no response (rule T9).
+            self.message_traces.clear();
+            self.lease_responses.clear();
+        }
     }
 
     fn on_role_changed(&mut self, ctx: &mut PollContext<E>, role: StateRole) {

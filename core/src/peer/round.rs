@@ -9,13 +9,19 @@
 //! finish the persisted Readies, and execute their effects in the same order
 //! ```
 //!
+//! A store with a log writer hands the write to that, and yields only if a peer asks for it. Its peers then
+//! finish their Readies in a later round: see `unpersisted.rs`.
+//!
 //! Safety depends on this order, so it is implemented once. `store::poller` drives it on threads,
 //! and `sim` in simulated time, where a node can lose power during the write.
+
+use raft::Ready;
 
 use crate::apply::ApplyTask;
 use crate::engine::{Durability, Engine};
 use crate::error::Error;
 use crate::ids::RegionId;
+use crate::log_writer::{PendingWrite, WriteTask};
 use crate::pd::PdTask;
 use crate::peer::context::PollContext;
 use crate::peer::create::create_peer;
@@ -57,6 +63,8 @@ pub type ReplacePeer<'a, E> = dyn FnMut(Resident) -> Result<Option<PeerFsm<E>>, 
 pub trait EffectSink<E: Engine> {
     /// Sends messages to other stores.
     fn send(&mut self, messages: Vec<RaftMessage>);
+    /// Queues a task for the log writer.
+    fn submit(&mut self, task: WriteTask);
     /// Schedules an apply task.
     fn apply(&mut self, task: ApplyTask);
     /// Sends a message to a region of this store.
@@ -81,6 +89,27 @@ pub struct Round {
     readies: usize,
     /// Whether any region had a Ready in this iteration.
     any: bool,
+    /// The state of the last writes.
+    written: Written,
+}
+
+/// What a round needs before it can resume.
+#[derive(Debug)]
+pub enum RoundWait {
+    /// The caller writes `ctx.effects.writes` with this durability, and clears them.
+    Write(Durability),
+    /// The caller waits until the log writer has finished this write.
+    Writer(PendingWrite),
+}
+
+/// The state of the writes of a step, when the round goes on.
+#[derive(Debug, Default)]
+pub(crate) enum Written {
+    /// They and all earlier ones are in the engine.
+    #[default]
+    Done,
+    /// The log writer has them, if there were any.
+    Submitted(Option<PendingWrite>),
 }
 
 /// The next step of a round.
@@ -95,17 +124,18 @@ enum RoundStep {
 }
 
 impl Round {
-    /// Runs until the next write, or returns `None` when the round is over. The caller writes
-    /// `ctx.effects.writes` with the returned durability, clears them, and calls again.
+    /// Runs until it must wait for a write, or returns `None` when the round is over.
     pub fn resume<E: Engine>(
         &mut self,
         ctx: &mut PollContext<E>,
         store: &mut (impl Polled<E> + EffectSink<E>),
-    ) -> Result<Option<Durability>, Error> {
+    ) -> Result<Option<RoundWait>, Error> {
         loop {
             match self.next {
-                RoundStep::Collect if self.readies == READIES_MAX => return Ok(None),
                 RoundStep::Collect => {
+                    if self.readies == READIES_MAX {
+                        return Ok(None);
+                    }
                     self.readies += 1;
                     self.any = false;
                     store.each(&mut |fsm, is_ready| {
@@ -121,7 +151,7 @@ impl Round {
                     }
                     store.each(&mut |fsm, is_ready| {
                         if *is_ready {
-                            PeerFsmDelegate { fsm, ctx }.post_persist();
+                            PeerFsmDelegate { fsm, ctx }.post_write(&self.written);
                         }
                     });
                     self.next = RoundStep::Finished;
@@ -132,11 +162,56 @@ impl Round {
                     continue;
                 }
             }
-            if let Some(durability) = send_before_write(ctx, store)? {
-                return Ok(Some(durability));
+            send_before_write(ctx, store)?;
+            if let Some(wait) = self.start_write(ctx, store) {
+                return Ok(Some(wait));
             }
         }
     }
+
+    /// Starts the writes of this step, and returns what the round must wait for.
+    fn start_write<E: Engine>(
+        &mut self,
+        ctx: &mut PollContext<E>,
+        store: &mut (impl Polled<E> + EffectSink<E>),
+    ) -> Option<RoundWait> {
+        let must_sync = std::mem::take(&mut ctx.effects.must_sync);
+        let must_wait = std::mem::take(&mut ctx.effects.must_wait);
+        let durability = if must_sync { Durability::Synced } else { Durability::Unsynced };
+        let has_writes = !ctx.effects.writes.is_empty();
+
+        self.written = Written::Done;
+        if !ctx.has_log_writer() {
+            return has_writes.then_some(RoundWait::Write(durability));
+        }
+        // A task without writes still waits for those before it.
+        if must_wait {
+            return Some(RoundWait::Writer(submit_writes(ctx, store, durability)));
+        }
+
+        self.written =
+            Written::Submitted(has_writes.then(|| submit_writes(ctx, store, durability)));
+        None
+    }
+}
+
+/// Hands the writes of this step to the log writer.
+fn submit_writes<E: Engine>(
+    ctx: &mut PollContext<E>,
+    store: &mut (impl Polled<E> + EffectSink<E>),
+    durability: Durability,
+) -> PendingWrite {
+    let mut regions = Vec::new();
+    store.each(&mut |fsm, _| {
+        if fsm.peer.collected.as_ref().is_some_and(Ready::must_sync) {
+            regions.push(fsm.peer.region_id());
+        }
+    });
+
+    let (batch, pending) = (std::mem::take(&mut ctx.effects.writes), PendingWrite::default());
+    let submitted_at = ctx.monotonic_raw_now();
+    store.submit(WriteTask { batch, durability, regions, submitted_at, pending: pending.clone() });
+    pending
 }
 
 /// Handles the queued messages of one region.
@@ -148,6 +223,7 @@ pub fn handle_messages<E: Engine>(
 ) {
     mailbox.take(ctx.config.poll_batch, messages);
     PeerFsmDelegate { fsm, ctx }.handle_msgs(messages);
+    mailbox.set_skips_ticks(fsm.peer.can_skip_ticks(&ctx.config));
 }
 
 /// Handles messages for regions without a peer here, creating peers where needed. Runs before a
@@ -175,12 +251,11 @@ pub fn create_peers_on_messages<E: Engine>(
     Ok(())
 }
 
-/// Sends the messages that need not wait for the disk. Returns the durability of the pending write,
-/// if there is one.
+/// Sends the messages that need not wait for the disk.
 fn send_before_write<E: Engine>(
     ctx: &mut PollContext<E>,
     sink: &mut impl EffectSink<E>,
-) -> Result<Option<Durability>, Error> {
+) -> Result<(), Error> {
     let effects = &mut ctx.effects;
     if let Some(fault) = effects.fault.take() {
         return Err(fault);
@@ -188,11 +263,7 @@ fn send_before_write<E: Engine>(
     if !effects.messages.is_empty() {
         sink.send(std::mem::take(&mut effects.messages));
     }
-    let durability = match std::mem::take(&mut effects.must_sync) {
-        true => Durability::Synced,
-        false => Durability::Unsynced,
-    };
-    Ok((!effects.writes.is_empty()).then_some(durability))
+    Ok(())
 }
 
 /// Executes the effects that had to wait for the write.

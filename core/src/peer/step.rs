@@ -145,6 +145,8 @@ impl<E: Engine> Peer<E> {
             message.kept_ns = tracing::field::Empty,
             message.kept_disk_ns = tracing::field::Empty,
             message.kept_poller_ns = tracing::field::Empty,
+            message.kept_writer_ns = tracing::field::Empty,
+            message.kept_fsync_ns = tracing::field::Empty,
             quorum.completed_by = tracing::field::Empty,
             quorum.voters = tracing::field::Empty,
             quorum.missing = tracing::field::Empty,
@@ -266,6 +268,17 @@ impl<E: Engine> Peer<E> {
 
     /// Sends the outgoing messages of raft-rs.
     pub(crate) fn send_raft_messages(&mut self, ctx: &mut PollContext<E>, messages: Vec<Message>) {
+        let messages = self.address_messages(ctx, messages);
+        self.send_messages(ctx, messages);
+    }
+
+    /// Gives the outgoing messages of raft-rs their receivers and trace contexts.
+    pub(super) fn address_messages(
+        &mut self,
+        ctx: &PollContext<E>,
+        messages: Vec<Message>,
+    ) -> Vec<RaftMessage> {
+        let mut addressed = Vec::with_capacity(messages.len());
         for mut message in messages {
             let mut transfer = None;
             if message.get_msg_type() == MessageType::MsgTimeoutNow {
@@ -278,13 +291,23 @@ impl<E: Engine> Peer<E> {
             }
             let to = self.region().peer(PeerId(message.to)).copied();
             if let Some(to) = to.or_else(|| self.senders.get(&message.to).copied()) {
-                self.watch_sent(ctx, to, message.get_msg_type());
                 let mut message = self.raft_message(ctx, to, message);
                 message.trace = message.trace.or(transfer);
-                ctx.effects.messages.push(message);
+                addressed.push(message);
             }
         }
         self.message_traces.end_round();
+        addressed
+    }
+
+    /// Sends addressed messages with this step of the round.
+    pub(super) fn send_messages(&mut self, ctx: &mut PollContext<E>, messages: Vec<RaftMessage>) {
+        for message in messages {
+            if let Payload::Raft(raft_message) = &message.payload {
+                self.watch_sent(ctx, message.to, raft_message.get_msg_type());
+            }
+            ctx.effects.messages.push(message);
+        }
     }
 
     /// Makes `MsgTimeoutNow` safe to send. Returns the trace that it carries.
@@ -341,7 +364,7 @@ impl<E: Engine> Peer<E> {
         let built_at = since.map(|_| ctx.monotonic_raw_now());
         let kept = since.zip(built_at).map(|(since, now)| {
             let WaitParts { disk, poller, .. } = ctx.log.split(since, now);
-            Kept { wait: now.saturating_since(since), disk, poller }
+            Kept { wait: now.saturating_since(since), disk, poller, ..Kept::default() }
         });
         RaftMessage {
             cluster: ctx.cluster,
@@ -390,6 +413,10 @@ fn record_waits<E: Engine>(
         span.record("message.kept_ns", kept.wait.as_nanos() as i64);
         span.record("message.kept_disk_ns", kept.disk.as_nanos() as i64);
         span.record("message.kept_poller_ns", kept.poller.as_nanos() as i64);
+        if !kept.log.total().is_zero() {
+            span.record("message.kept_writer_ns", kept.log.writer.as_nanos() as i64);
+            span.record("message.kept_fsync_ns", kept.log.fsync.as_nanos() as i64);
+        }
     }
     if let Some(received_at) = received_at {
         let now = ctx.monotonic_raw_now();

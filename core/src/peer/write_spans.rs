@@ -19,6 +19,7 @@ use crate::peer::read::apply_reads::record_apply;
 use crate::request::Body;
 use crate::request::callback::RaftCommand;
 use crate::trace::context::{HandOver, TraceContext};
+use crate::trace::log_wait::LogWriteTimes;
 use crate::trace::spans::stage_span;
 
 /// The trace context and the timestamps of a proposed write.
@@ -96,8 +97,13 @@ impl<E: Engine> Peer<E> {
     }
 
     /// Records an `on_persisted` span for each traced write in `entries`, with the activity of the
-    /// Raft threads since its proposal.
-    pub(super) fn record_persisted(&mut self, ctx: &PollContext<E>, entries: &[Entry]) {
+    /// Raft threads since its proposal. If the log writer has written them, `times` are its times.
+    pub(super) fn record_persisted(
+        &mut self,
+        ctx: &PollContext<E>,
+        entries: &[Entry],
+        times: Option<LogWriteTimes>,
+    ) {
         let region = self.region().id;
         for entry in entries {
             let Some(write) = self.traced_write_mut(entry) else { continue };
@@ -109,12 +115,24 @@ impl<E: Engine> Peer<E> {
                 wait.disk_ns = Empty,
                 wait.poller_ns = Empty,
                 poller.region_id = Empty,
+                wait.writer_ns = Empty,
+                wait.fsync_ns = Empty,
+                wait.mailbox_ns = Empty,
             );
             ctx.tracer.follow(&span, Some(write.trace), HandOver::Callback);
             let _entered = span.enter();
             let now = ctx.monotonic_raw_now();
-            ctx.log.split(write.proposed_at, now).record(&span);
-            write.persisted_at = Some(now);
+            let Some(times) = times else {
+                ctx.log.split(write.proposed_at, now).record(&span);
+                write.persisted_at = Some(now);
+                continue;
+            };
+
+            // What the Raft threads did after they had queued the write did not delay it.
+            ctx.log.split(write.proposed_at, times.submitted_at).record(&span);
+            times.wait_since(write.proposed_at).record(&span);
+            span.record("wait.mailbox_ns", now.saturating_since(times.ended_at).as_nanos() as i64);
+            write.persisted_at = Some(times.ended_at);
         }
     }
 

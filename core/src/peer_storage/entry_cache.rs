@@ -14,12 +14,14 @@ pub(super) struct EntryCache {
     bytes: usize,
     /// The limit for `bytes`.
     max_bytes: usize,
+    /// The entries after this index are kept beyond that limit.
+    kept_after: u64,
 }
 
 impl EntryCache {
     /// Creates an empty cache with a capacity of `max_bytes`.
     pub(super) fn new(max_bytes: usize) -> Self {
-        EntryCache { entries: VecDeque::new(), bytes: 0, max_bytes }
+        EntryCache { entries: VecDeque::new(), bytes: 0, max_bytes, kept_after: u64::MAX }
     }
 
     /// The index of the first cached entry.
@@ -52,8 +54,18 @@ impl EntryCache {
             self.bytes += encoded_len(entry);
             self.entries.push_back(entry.clone());
         }
+        self.evict();
+    }
+
+    /// Keeps the entries after `index`, and lets the earlier ones be evicted.
+    pub(super) fn keep_after(&mut self, index: u64) {
+        self.kept_after = index;
+        self.evict();
+    }
+
+    fn evict(&mut self) {
         while self.bytes > self.max_bytes
-            && let Some(oldest) = self.entries.pop_front()
+            && let Some(oldest) = self.entries.pop_front_if(|it| it.index <= self.kept_after)
         {
             self.bytes -= encoded_len(&oldest);
         }

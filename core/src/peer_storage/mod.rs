@@ -168,6 +168,16 @@ impl<E: Engine> PeerStorage<E> {
         self.apply_state
     }
 
+    /// The term of the last hard state that was set.
+    pub(crate) fn stored_term(&self) -> u64 {
+        self.raft_state.hard_state.term
+    }
+
+    /// Keeps the entries after `index` in memory, whatever their size. The engine may not have them yet.
+    pub(crate) fn keep_cached_after(&mut self, index: u64) {
+        self.cache.keep_after(index);
+    }
+
     /// The index of the last entry.
     pub fn last_index(&self) -> u64 {
         self.raft_state.last_index

@@ -4,6 +4,7 @@
 //! heartbeats that confirm them.
 
 use std::collections::VecDeque;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::mpsc;
@@ -59,6 +60,8 @@ pub struct Mailbox<S> {
     /// number of regions.
     scheduler: mpsc::UnboundedSender<Scheduled>,
     clock: ClockHandle,
+    /// Whether its peer has hibernated for so long that it needs few ticks.
+    skips_ticks: AtomicBool,
 }
 
 impl<S> Mailbox<S> {
@@ -75,7 +78,14 @@ impl<S> Mailbox<S> {
             scheduled: false,
             closed: false,
         };
-        Mailbox { region, command_capacity, queue: Mutex::new(queue), scheduler, clock }
+        Mailbox {
+            skips_ticks: AtomicBool::new(false),
+            region,
+            command_capacity,
+            queue: Mutex::new(queue),
+            scheduler,
+            clock,
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, Queue<S>> {
@@ -117,8 +127,16 @@ impl<S> Mailbox<S> {
         Ok(())
     }
 
+    pub(crate) fn skips_ticks(&self) -> bool {
+        self.skips_ticks.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_skips_ticks(&self, skips_ticks: bool) {
+        self.skips_ticks.store(skips_ticks, Ordering::Relaxed);
+    }
+
     /// Since when messages have waited here without a break; `None` if it is empty.
-    pub(crate) fn waiting_since(&self) -> Option<Instant> {
+    pub fn waiting_since(&self) -> Option<Instant> {
         let queue = self.lock();
         (!queue.messages.is_empty()).then_some(queue.filled_at)
     }

@@ -16,6 +16,7 @@ use crate::request::admin::CommitMerge;
 use crate::request::callback::RaftCommand;
 use crate::snapshot::{SnapshotAsk, SnapshotPiece};
 use crate::trace::context::TraceContext;
+use crate::trace::log_wait::{LogWait, LogWriteTimes};
 
 /// Identifies a cluster and its timing configuration. A message with another tag is rejected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -80,6 +81,14 @@ impl RaftMessage {
         }
     }
 
+    /// Notes that it was held until a write of the log was durable.
+    pub(crate) fn add_log_wait(&mut self, write: LogWriteTimes) {
+        if let (Some(kept), Some(built_at)) = (&mut self.kept, self.received_at) {
+            kept.log = write.wait_since(built_at);
+            kept.disk += kept.log.total();
+        }
+    }
+
     /// Extends the delay on the sender to the time at which the transport takes the message. The sender
     /// may have lost its CPU since it built the message, and that time must not count as transit.
     pub(crate) fn hand_over(&mut self, sender_clock: &dyn Clock) {
@@ -97,10 +106,12 @@ impl RaftMessage {
 pub struct Kept {
     /// The total delay.
     pub wait: Duration,
-    /// The part that the sender's Raft thread spent on disk I/O.
+    /// The part that it waited for the sender's disk.
     pub disk: Duration,
-    /// The part that this thread spent polling regions.
+    /// The part that the sender's Raft thread spent polling regions.
     pub poller: Duration,
+    /// The part of `disk` that it was held for the log writer.
+    pub log: LogWait,
 }
 
 /// The content of a [`RaftMessage`].
@@ -338,6 +349,8 @@ pub enum PeerMsg<S> {
     RaftCommand(Box<RaftCommand<S>>),
     /// From the apply worker.
     ApplyRes(ApplyRes),
+    /// From the log writer: a write of this region is durable.
+    Persisted,
     /// A Raft tick.
     Tick,
     /// A store-local notification.

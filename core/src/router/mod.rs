@@ -104,6 +104,19 @@ impl<S> Router<S> {
         self.normals.read().unwrap_or_else(PoisonError::into_inner).keys().copied().collect()
     }
 
+    /// Sends the store's tick with this number to its regions. One that has long hibernated gets only every
+    /// `hibernated_interval`th, each region in its own phase.
+    pub fn tick(&self, number: u64, hibernated_interval: u64) {
+        let normals = self.normals.read().unwrap_or_else(PoisonError::into_inner);
+        for (region, mailbox) in normals.iter() {
+            let is_due = number.wrapping_add(region.0).is_multiple_of(hibernated_interval);
+            if is_due || !mailbox.skips_ticks() {
+                // The next tick replaces one that a full mailbox drops.
+                let _ = mailbox.try_send(PeerMsg::Tick);
+            }
+        }
+    }
+
     /// Since when a message has waited in any mailbox.
     pub fn waiting_since(&self) -> Option<Instant> {
         let normals = self.normals.read().unwrap_or_else(PoisonError::into_inner);

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// The added latency in nanoseconds, shared by a store and its Raft threads.
+/// The added latency in nanoseconds, shared by a store and the threads that write its log.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DiskDelay(Arc<AtomicU64>);
 

@@ -1,9 +1,9 @@
-//! The tokio driver of one store: pollers for the Raft groups, apply workers, a ticker and a monitor.
+//! The tokio driver of one store: pollers for the Raft groups, a log writer, apply workers, a ticker and a monitor.
 //!
 //! ```text
 //! RaftKv --> Router --> Mailbox --> poller: PeerFsmDelegate --> effects
 //!                          ^                                      |  messages -> transport
-//!                          |                                      |  writes   -> engine, synced
+//!                          |                                      |  writes   -> engine, or the log writer
 //!                          +------------ apply worker <-----------+  entries  -> apply
 //! ```
 //!
@@ -16,6 +16,7 @@ mod monitor;
 pub(crate) mod open;
 mod poller;
 mod start;
+mod writer;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -160,7 +161,7 @@ impl Store {
         &self.gate
     }
 
-    /// Adds `delay` to each fsync of its Raft threads.
+    /// Adds `delay` to each fsync of its Raft log.
     pub(crate) fn slow_disk(&self, delay: Duration) {
         self.disk_delay.set(delay);
     }

@@ -11,10 +11,11 @@ use crate::clock::ClockHandle;
 use crate::engine::{Durability, Engine};
 use crate::error::Error;
 use crate::ids::RegionId;
+use crate::log_writer::WriteTask;
 use crate::pd::{Pd, PdTask};
 use crate::peer::context::PollContext;
 use crate::peer::{
-    EffectSink, PeerFsm, Polled, ReplacePeer, Resident, Round, create_peers_on_messages,
+    EffectSink, PeerFsm, Polled, ReplacePeer, Resident, Round, RoundWait, create_peers_on_messages,
     handle_messages,
 };
 use crate::router::mailbox::{Mailbox, Scheduled};
@@ -36,6 +37,7 @@ pub(crate) struct Poller<E: Engine> {
     pub(crate) wake: mpsc::UnboundedSender<Scheduled>,
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) apply: Vec<mpsc::UnboundedSender<ApplyTask>>,
+    pub(crate) writer: mpsc::UnboundedSender<WriteTask>,
     pub(crate) pd: Pd,
     pub(crate) disk_delay: DiskDelay,
     pub(crate) failure: Arc<OnceLock<Error>>,
@@ -123,7 +125,7 @@ impl<E: Engine> Poller<E> {
         polled: &mut [PolledRegion<'_, E>],
         messages: &mut Vec<PeerMsg<E::Snapshot>>,
     ) -> Result<(), Error> {
-        let Poller { ctx, fsms, router, wake, transport, apply, pd, disk_delay, .. } = self;
+        let Poller { ctx, fsms, router, wake, transport, apply, writer, pd, disk_delay, .. } = self;
         let waiting_since = polled.iter().filter_map(|it| it.mailbox.waiting_since()).min();
         let (mailbox_capacity, clock) = (ctx.config.mailbox_capacity, ctx.clock.clone());
         let mut store = PollerRound {
@@ -133,6 +135,7 @@ impl<E: Engine> Poller<E> {
             wake,
             transport,
             apply,
+            writer,
             pd,
             mailbox_capacity,
             clock,
@@ -147,17 +150,32 @@ impl<E: Engine> Poller<E> {
             ctx.end_work(work, since);
         }
         let mut round = Round::default();
-        while let Some(durability) = round.resume(ctx, &mut store)? {
+        while let Some(wait) = round.resume(ctx, &mut store)? {
             let since = ctx.begin_work(Work::Disk);
-            ctx.engine.write(&ctx.effects.writes, durability)?;
-            if durability == Durability::Synced {
-                ctx.meter.add_fsync(disk_delay.wait());
+            match wait {
+                RoundWait::Write(durability) => write(ctx, durability, disk_delay)?,
+                RoundWait::Writer(write) => {
+                    ctx.meter.add_fsync(write.wait()?.wait_since(since).total())
+                }
             }
-            ctx.effects.writes.clear();
             ctx.end_work(Work::Disk, since);
         }
         Ok(())
     }
+}
+
+/// Writes the log on this Raft thread.
+fn write<E: Engine>(
+    ctx: &mut PollContext<E>,
+    durability: Durability,
+    disk_delay: &DiskDelay,
+) -> Result<(), Error> {
+    ctx.engine.write(&ctx.effects.writes, durability)?;
+    if durability == Durability::Synced {
+        ctx.meter.add_fsync(disk_delay.wait());
+    }
+    ctx.effects.writes.clear();
+    Ok(())
 }
 
 /// The regions of a round, and the queues and tables shared by a store's threads.
@@ -169,6 +187,7 @@ struct PollerRound<'a, 'b, E: Engine> {
     wake: &'a mpsc::UnboundedSender<Scheduled>,
     transport: &'a Arc<dyn Transport>,
     apply: &'a [mpsc::UnboundedSender<ApplyTask>],
+    writer: &'a mpsc::UnboundedSender<WriteTask>,
     pd: &'a Pd,
     mailbox_capacity: usize,
     clock: ClockHandle,
@@ -183,6 +202,11 @@ impl<E: Engine> Polled<E> for PollerRound<'_, '_, E> {
 impl<E: Engine> EffectSink<E> for PollerRound<'_, '_, E> {
     fn send(&mut self, messages: Vec<RaftMessage>) {
         self.transport.send(messages);
+    }
+
+    fn submit(&mut self, task: WriteTask) {
+        // The writer outlives the pollers.
+        let _ = self.writer.send(task);
     }
 
     fn apply(&mut self, task: ApplyTask) {

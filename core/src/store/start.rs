@@ -23,13 +23,14 @@ use crate::ids::{ReadIdGen, StoreId};
 use crate::local_reader::delegate::StoreMeta;
 use crate::local_reader::router::ServerRaftStoreRouter;
 use crate::local_reader::{LocalReader, ReadContext};
+use crate::log_writer::WriteTask;
 use crate::peer::context::{Effects, PollContext};
 use crate::peer::create::load_peer;
 use crate::peer::disk_space::DiskSpace;
 use crate::peer_storage::{RegionState, StorageLoadError};
 use crate::raft_kv::RaftKv;
 use crate::router::mailbox::{Mailbox, Scheduled};
-use crate::router::message::{ClusterTag, PeerMsg};
+use crate::router::message::ClusterTag;
 use crate::router::message_checks::{MessageGate, RefusedMessages};
 use crate::router::{RaftRouter, Router};
 use crate::rules::Rules;
@@ -38,6 +39,7 @@ use crate::store::disk_delay::DiskDelay;
 use crate::store::ident::StoreIdentError;
 use crate::store::open::OpenStore;
 use crate::store::poller::Poller;
+use crate::store::writer::Writer;
 use crate::store::{ApplyGate, Ended, Fsms, Store, StoreConfig, monitor};
 use crate::trace::thread_log::ThreadLog;
 use crate::trace::thread_meter::ThreadMeter;
@@ -217,10 +219,11 @@ impl Starting {
         })
     }
 
-    /// Spawns the pollers and apply workers.
+    /// Spawns the pollers, the log writer and the apply workers.
     fn start_threads(&mut self, fsms: &Fsms<StoreEngine>) -> Result<Vec<Ended>, StoreError> {
         let mut threads = Vec::new();
         let apply = self.start_apply(&mut threads)?;
+        let writer = self.start_writer(&mut threads)?;
         for _ in 0..self.config.raft_pollers {
             let poller = Poller {
                 ctx: self.poll_context(),
@@ -230,6 +233,7 @@ impl Starting {
                 wake: self.scheduler.clone(),
                 transport: Arc::new(self.network.clone()),
                 apply: apply.clone(),
+                writer: writer.clone(),
                 pd: self.store.pd.clone(),
                 disk_delay: self.disk_delay.clone(),
                 failure: Arc::clone(&self.failure),
@@ -358,11 +362,36 @@ impl Starting {
         (0..self.config.apply_workers).map(start_one).collect()
     }
 
+    /// Returns the queue of the log writer. Its thread is spawned only if the pollers use it.
+    fn start_writer(
+        &self,
+        threads: &mut Vec<Ended>,
+    ) -> Result<mpsc::UnboundedSender<WriteTask>, StoreError> {
+        let (sender, tasks) = mpsc::unbounded_channel();
+        if self.config.store_io_pool_size == 0 {
+            return Ok(sender);
+        }
+
+        let writer = Writer {
+            engine: self.engine.clone(),
+            clock: ClockHandle(Arc::clone(&self.store.clock)),
+            router: self.router.clone(),
+            tasks,
+            disk_delay: self.disk_delay.clone(),
+            watchdog: self.watchdog.clone(),
+            wake: self.scheduler.clone(),
+            failure: Arc::clone(&self.failure),
+        };
+        threads.push(self.start_thread("writer", move || writer.run())?);
+        Ok(sender)
+    }
+
     /// Ticks every region. A late tick is followed by a full interval, never by a burst, because
     /// early ticks would shorten the election timeout that leases rely on (rule L2).
     fn start_ticker(&self) -> JoinHandle<()> {
         let (router, base_tick) = (self.router.clone(), self.config.base_tick);
         let (disk_space, reserve_bytes) = (self.disk_space.clone(), self.config.disk_reserve_bytes);
+        let hibernated_interval = self.config.hibernated_tick_interval;
         // A weak handle, so that the engine closes when the store stops.
         let engine = self.engine.downgrade();
         let (watchdog, clock) = (self.watchdog.clone(), Arc::clone(&self.store.clock));
@@ -370,7 +399,7 @@ impl Starting {
         tokio::spawn(async move {
             let mut interval = tokio::time::interval(base_tick);
             interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
-            loop {
+            for number in 0.. {
                 interval.tick().await;
                 let _scope = tracer.scope();
                 if let Some(engine) = engine.upgrade() {
@@ -381,9 +410,7 @@ impl Starting {
                     return;
                 }
                 watchdog.on_tick(|| router.waiting_since(), clock.monotonic_raw_now());
-                for region in router.regions() {
-                    router.post(region, PeerMsg::Tick);
-                }
+                router.tick(number, hibernated_interval);
             }
         })
     }

@@ -36,6 +36,8 @@ pub enum Fact {
     RuntimeBlocked,
     /// A Raft thread waits for a write of the Raft log.
     Persist,
+    /// The log writer writes the Raft log, while the Raft threads go on.
+    PersistAsync,
     /// A Raft thread handles the messages of one region.
     Poll { region: RegionId },
     /// The Raft threads have work, and do not run.
@@ -112,6 +114,7 @@ impl Fact {
             Fact::Pause => thread_span!("raft.pause"),
             Fact::RuntimeBlocked => span!("raft.runtime_blocked"),
             Fact::Persist => thread_span!("raft.persist"),
+            Fact::PersistAsync => thread_span!("raft.persist", raft.async_io = true),
             Fact::Poll { region } => thread_span!("raft.poll", raft.region_id = region.0 as i64),
             Fact::Stall => thread_span!("raft.stall"),
             Fact::Apply => thread_span!("raft.apply", apply.longest_task_ns = Empty),

@@ -3,6 +3,7 @@
 
 pub(crate) mod context;
 pub(crate) mod facts;
+pub(crate) mod log_wait;
 pub(crate) mod raft_log;
 pub(crate) mod settings;
 pub(crate) mod spans;

@@ -14,7 +14,7 @@ pub(crate) fn of(config: &Config) -> String {
 
     let mut options = vec![
         ("lease", time(config.max_leader_lease)),
-        ("renew-by-tick", if config.renew_lease_by_tick { "on" } else { "off" }.to_owned()),
+        ("renew-by-tick", switch(config.renew_lease_by_tick)),
         ("tick", time(config.base_tick)),
         ("election", config.election_ticks.to_string()),
         ("heartbeat", config.heartbeat_ticks.to_string()),
@@ -28,7 +28,17 @@ pub(crate) fn of(config: &Config) -> String {
         ("log-max", config.raft_log_max_entries.to_string()),
     ];
     options.extend(config.renew_lease_advance.map(|advance| ("renew-advance", time(advance))));
+    if config.store_io_pool_size > 0 {
+        options.push(("store-io-pool-size", config.store_io_pool_size.to_string()));
+    }
+    if !config.skip_bcast_commit || config.bcast_urgent_commits {
+        options.push(("raft-bcast-commit", switch(!config.skip_bcast_commit)));
+    }
     Vec::from_iter(options.iter().map(|(key, value)| format!("{key}={value}"))).join(" ")
+}
+
+fn switch(is_on: bool) -> String {
+    if is_on { "on" } else { "off" }.to_owned()
 }
 
 fn time(duration: Duration) -> String {

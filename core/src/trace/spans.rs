@@ -32,6 +32,8 @@
 //! | `poller.region_id` | | the region that took most of `wait.poller_ns` |
 //! | `wait.apply_disk_ns` | ns | part of `wait.apply_ns` that the Raft threads spent on disk I/O |
 //! | `message.kept_ns`, `message.kept_disk_ns`, `message.kept_poller_ns` | ns | delay on the sender, and its disk and polling parts |
+//! | `wait.writer_ns`, `wait.fsync_ns` | ns | with a log writer, the queue wait and the fsync of the entry that a write or a follower's read needs |
+//! | `message.kept_writer_ns`, `message.kept_fsync_ns` | ns | the same for a message, as parts of `message.kept_disk_ns` |
 //! | `wait.install_ns` | ns | part of `wait.apply_ns` spent installing a snapshot |
 //! | `wait.reader_snapshot_ns` | ns | time lost on a snapshot that the lease did not cover |
 //! | `wait.engine_ns` | ns | reading the engine for a get or a scan, or applying the batch of a write |

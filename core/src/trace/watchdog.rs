@@ -32,6 +32,8 @@ pub struct Watchdog {
 struct Threads {
     /// The work in progress on the Raft threads.
     work: Vec<Ongoing>,
+    /// The write in progress on the log writer.
+    log_write: Option<Ongoing>,
     /// The number of Raft threads that are in a round.
     rounds: usize,
     stall: Option<Ongoing>,
@@ -125,6 +127,18 @@ impl Watchdog {
         }
     }
 
+    /// Notes that the log writer begins a write.
+    pub fn begin_log_write(&self, now: Instant) {
+        self.lock().log_write = Some(Ongoing::new(self.store, Fact::PersistAsync, now));
+    }
+
+    /// Notes the end of that write.
+    pub fn end_log_write(&self, lap: Option<ThreadTimes>, now: Instant) {
+        if let Some(write) = self.lock().log_write.take() {
+            write.end(lap, now);
+        }
+    }
+
     /// Notes that the apply workers got a task.
     pub(crate) fn on_apply_scheduled(&self, now: Instant) {
         self.lock().apply_tasks.push_back(now);
@@ -172,7 +186,8 @@ impl Watchdog {
         if threads.has_stopped {
             return;
         }
-        for work in &mut threads.work {
+        let Threads { work, log_write, .. } = &mut *threads;
+        for work in work.iter_mut().chain(log_write) {
             work.record_from(SLOW, now);
         }
         self.check_apply(&mut threads, now);

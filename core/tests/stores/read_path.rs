@@ -25,9 +25,9 @@ fn is_rule_id(word: &str) -> bool {
     let letters = word.trim_start_matches("Hb").len() < word.len();
     let rest = match letters {
         true => &word[2..],
-        false => {
-            word.strip_prefix(['L', 'T', 'X', 'B', 'R', 'P', 'S', 'M', 'F', 'N', 'H']).unwrap_or("")
-        }
+        false => word
+            .strip_prefix(['L', 'T', 'X', 'B', 'R', 'P', 'S', 'M', 'F', 'N', 'H', 'W'])
+            .unwrap_or(""),
     };
     let number = rest.strip_suffix(['a', 'b']).unwrap_or(rest);
     (1..=2).contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_digit())

@@ -9,6 +9,8 @@ use raftlens_tracer::redact::Redaction;
 
 /// The region boundary of `world random`.
 const RANDOM_BOUNDARY: &str = "m";
+/// The start of each boundary of `regions=1000`.
+const NUMBERED_BOUNDARY: &str = "key0";
 
 /// Returns a script without secrets, and with the same line numbers.
 pub(super) fn redact(script: &str, redaction: Redaction) -> String {
@@ -27,6 +29,9 @@ fn boundaries(script: &str) -> Vec<&str> {
                 let lists = options.iter().filter_map(|option| option.strip_prefix("split="));
                 boundaries.extend(lists.flat_map(|list| list.split(',')));
                 boundaries.extend(options.contains(&"random").then_some(RANDOM_BOUNDARY));
+
+                let has_regions = options.iter().any(|option| option.starts_with("regions="));
+                boundaries.extend(has_regions.then_some(NUMBERED_BOUNDARY));
             }
             _ => {}
         }

@@ -8,7 +8,9 @@ use anyhow::{Context as _, Result, bail};
 use raftlens_analysis::internal::results::figures::count;
 use raftlens_core::{Rule, Tracer};
 use raftlens_replay::internal::{SERVICE, Script, WHOLE_RUN};
-use raftlens_store_sim::script::{Keep, MAX_DETAILED_REQUESTS, PlayError, Played, count_requests};
+use raftlens_store_sim::script::{
+    Keep, MAX_DETAILED_REQUESTS, PlayError, Played, count_requests, inline_config,
+};
 use raftlens_store_sim::{Violation, Watch};
 use raftlens_tracer::format::{self, Format};
 
@@ -32,6 +34,7 @@ pub(crate) fn run(
     let name = path.display();
     file::protect(path);
     let text = text_file::read(path).with_context(|| format!("cannot read {name}"))?;
+    let text = with_config(&text, path).map_err(|error| Usage(format!("{name}: {error}")))?;
     let text = script_secrets::redact(&text, redaction::selected());
     let requests = count_requests(&text).map_err(|error| Usage(format!("{name}: {error}")))?;
     let script = Script { text, rules_off, is_large: requests > MAX_DETAILED_REQUESTS };
@@ -68,6 +71,21 @@ pub(crate) fn run(
         written.extend(explain::write(directory, &watched, violation, &title)?);
     }
     Ok((played, written))
+}
+
+/// Returns a script with the settings of its `config=` file, whose path is relative to the script at `path`.
+fn with_config(script: &str, path: &Path) -> Result<String, PlayError> {
+    let inlined = inline_config(script, |name| {
+        let config = path.with_file_name(name);
+        file::protect(&config);
+        text_file::read(&config)
+            .map_err(|error| format!("cannot read {}: {error:#}", config.display()))
+    })?;
+
+    if let Some(message) = inlined.not_modelled {
+        note!("{message}");
+    }
+    Ok(inlined.script)
 }
 
 /// Plays the script into a file. A [`PlayError`] is an I/O error here, so that it leaves an earlier file.

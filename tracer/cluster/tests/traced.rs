@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use raftlens_analysis::internal::prepare::defects;
 use raftlens_analysis::{Analysis, Cause, Finding, Options, Place, Population};
+use raftlens_cluster::store::Consistency;
 use raftlens_cluster::{ClusterConfig, ReadFrom, StoreId, TraceSet, TracedCluster};
 use raftlens_record::recorder::FlightRecorder;
 use tempfile::TempDir;
@@ -171,10 +172,17 @@ async fn a_logger_keeps_its_filter_and_its_spans_beside_a_cluster() {
         read(&cluster, 4).instrument(tracing::warn_span!("request")).await;
         assert_whole_reads(&cluster.stop().await.unwrap(), 4);
 
+        // On a busy machine, the monitor thread may still be recording a pause.
+        let all_closed = async {
+            while scopes.open.load(Ordering::Relaxed) != 0 {
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+        };
+        tokio::time::timeout(Duration::from_secs(5), all_closed).await.expect("a span stays open");
+
         let closed = scopes.closed.lock().unwrap();
         let count = |scope: &str| closed.iter().filter(|closed| *closed == scope).count();
         assert_eq!((count("request"), count("request > async_snapshot")), (1, logged_reads));
-        assert_eq!(scopes.open.load(Ordering::Relaxed), 0);
     }
 }
 
@@ -259,6 +267,58 @@ async fn a_slow_disk_is_found_and_outlasts_a_restart() {
 
     let causes = causes(cluster.stop().await.unwrap());
     assert!(causes.iter().filter(|cause| **cause == Cause::DiskSync).count() >= 3, "{causes:?}");
+}
+
+/// Records writes beside reads on all stores, while the log writer of one store has a slow disk.
+async fn with_slow_writer(store: StoreId) -> Analysis {
+    let (_turn, data) = (TURN.lock().await, tempfile::tempdir().unwrap());
+    let mut config = ClusterConfig::new(data.path(), Vec::new());
+    (config.config.store_io_pool_size, config.config.consistency) = (1, Consistency::Tikv);
+    let cluster = raftlens_cluster::start(config).await.unwrap();
+    let client = cluster.client();
+
+    for (delay, writes) in [(Duration::ZERO, 30), (DELAY, 5)] {
+        cluster.slow_disk(store, delay);
+        for _ in 0..writes {
+            let read = async |from| {
+                // Long enough for the write to reach the disks.
+                tokio::time::sleep(delay / 8).await;
+                client.read(b"key", from).await.unwrap();
+            };
+            let [second, third] = [2, 3].map(|id| read(ReadFrom::Replica(StoreId(id))));
+            let write = async { client.put(b"key", b"value").await.unwrap() };
+            tokio::join!(write, read(ReadFrom::Leader), second, third);
+        }
+    }
+
+    let mut options = Options::default();
+    options.threshold_ns = Some(DELAY.as_nanos() as u64 / 2);
+    Analysis::from_traces(cluster.stop().await.unwrap(), &options)
+}
+
+/// Returns the numbers of reads and of writes in the finding on the disk of a store.
+fn delayed_by_disk(analysis: &Analysis, store: i64) -> [usize; 2] {
+    let mut findings = analysis.report().findings.iter();
+    let found =
+        findings.position(|it| it.label == "disk_sync" && it.at_fault == [Place::Store(store)]);
+    assert!(found.is_some(), "{analysis}");
+
+    let requests = analysis.requests().iter().filter(|it| it.findings.contains(&found.unwrap()));
+    let (writes, reads): (Vec<_>, Vec<_>) =
+        requests.partition(|it| it.population == Population::Writes);
+    [reads.len(), writes.len()]
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_a_log_writer_the_disk_of_the_leader_delays_only_writes() {
+    let analysis = with_slow_writer(StoreId(1)).await;
+    assert_eq!(delayed_by_disk(&analysis, 1), [0, 5], "{analysis}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn with_a_log_writer_the_disk_of_a_follower_delays_only_its_reads() {
+    let analysis = with_slow_writer(StoreId(2)).await;
+    assert_eq!(delayed_by_disk(&analysis, 2), [5, 0], "{analysis}");
 }
 
 /// Returns the finding with this label, which must blame `store`. A busy machine may add others.

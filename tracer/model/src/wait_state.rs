@@ -69,6 +69,10 @@ states! {
     Queue = "queue", "wait.state: what a log says, as of all below";
     /// The whole of `async_snapshot`, where a log gives no breakdown.
     AsyncSnapshot = "async snapshot", "wait.state";
+    /// Queued for the thread that writes the Raft log, behind an earlier write.
+    WriterQueue = "writer queue", "wait.writer_ns, message.kept_writer_ns";
+    /// That thread writes and syncs what the request needs.
+    WriterFsync = "writer fsync", "wait.fsync_ns, message.kept_fsync_ns";
     /// Persisting an entry in the leader's Raft log.
     RaftLog = "raft log", "wait.state";
     /// Applying committed entries.

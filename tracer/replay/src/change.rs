@@ -128,7 +128,7 @@ impl Change {
             (None, Some(("read", "replica"))) => ChangeKind::Reads(Asked::ReplicaRead),
             (None, Some(("read", _))) => return Err(ChangeError::UnknownRead),
             (None, Some(("rules-off", _))) => return Err(ChangeError::Unsafe),
-            (None, Some(("voters" | "learners" | "spares" | "split", _))) => {
+            (None, Some(("voters" | "learners" | "spares" | "split" | "regions" | "zones", _))) => {
                 return Err(ChangeError::Topology);
             }
             (None, Some(_)) if is_option_of_world(text) => ChangeKind::Setting,

@@ -127,6 +127,9 @@ impl Recording {
                 "async_write" if number(span, "write.keys").unwrap_or(0) == 0 => {}
                 "async_write" => self.add_request(span, store, Asked::Write),
                 "step" => self.add_message(span, store, sender(&assembly, at)),
+                "on_persisted" if span.attribute("wait.fsync_ns").is_some() => {
+                    self.add_async_fsync(span, store)
+                }
                 "on_persisted" => self.add_wait(Delay::Fsync(store), span, "wait.disk_ns"),
                 "answer_write" => self.add_wait(Delay::ApplyTask(store), span, "wait.engine_ns"),
                 _ => self.add_state(span, store),
@@ -185,8 +188,11 @@ impl Recording {
 
         // Without it, the step is of a message that served this request, and that another span sent.
         let Some(kept_ns) = number(step, "message.kept_ns") else { return };
-        let [mailbox_ns, fsync_ns] =
-            ["wait.mailbox_ns", "message.kept_disk_ns"].map(|key| number(step, key).unwrap_or(0));
+        let mailbox_ns = number(step, "wait.mailbox_ns").unwrap_or(0);
+
+        // With a log writer, the wait for the disk also has the rest of the fsync before.
+        let fsync_ns = number(step, "message.kept_fsync_ns");
+        let fsync_ns = fsync_ns.or_else(|| number(step, "message.kept_disk_ns")).unwrap_or(0);
 
         let sent_ns = sender.start_ns.saturating_add(kept_ns);
         let arrived_ns = step.start_ns.saturating_sub(mailbox_ns);
@@ -199,6 +205,14 @@ impl Recording {
         if fsync_ns > 0 && step.text("message.type") == Some("MsgAppendResponse") {
             self.add_sample(Delay::Fsync(from), sent_ns, fsync_ns);
         }
+    }
+
+    /// Adds the fsync of a log writer, whose result then waited in the mailbox.
+    fn add_async_fsync(&mut self, on_persisted: &Span, store: Id) {
+        let [fsync_ns, mailbox_ns] =
+            ["wait.fsync_ns", "wait.mailbox_ns"].map(|key| number(on_persisted, key).unwrap_or(0));
+        let end_ns = on_persisted.start_ns.saturating_sub(mailbox_ns);
+        self.add_sample(Delay::Fsync(store), end_ns, fsync_ns);
     }
 
     /// Adds a wait that ended when its span began.

@@ -261,7 +261,7 @@ fn settings(recording: &Recording) -> Result<Vec<String>, NoReplay> {
 pub(super) fn is_setting(text: &str) -> bool {
     let is_word = |part: &str| {
         part.starts_with(char::is_alphanumeric)
-            && part.chars().all(|it| it.is_alphanumeric() || matches!(it, '-' | '.' | ','))
+            && part.chars().all(|it| it.is_alphanumeric() || matches!(it, '-' | '.' | ',' | '_'))
     };
     text.split_once('=').is_some_and(|(key, value)| is_word(key) && is_word(value))
 }

@@ -1,4 +1,4 @@
-//! The simulator's speed relative to real time, and the history checker against the search of Wing
+//! The simulator's speed relative to real time and to its regions, and the history checker against the search of Wing
 //! and Gong with Lowe's memoization.
 //!
 //! `cargo bench -p raftlens-store-sim --bench sim -- [--json] [--quick]` prints a table or JSON lines.
@@ -7,6 +7,7 @@
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::unwrap_used)]
 
 mod made;
+mod regions;
 mod search;
 
 use std::time::Instant;
@@ -32,6 +33,7 @@ fn main() {
     let quick = has("--quick");
     let mut rows = simulate(if quick { 5 } else { 60 });
     rows.extend(judge(if quick { 3 } else { 9 }));
+    rows.extend(regions::scale(if quick { &[100] } else { &[100, 1_000, 10_000] }));
     if has("--json") {
         rows.iter().for_each(print_json);
     } else {

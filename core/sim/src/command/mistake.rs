@@ -3,6 +3,7 @@
 use raftlens_core::{Error, UnknownRule};
 
 use crate::command::examples::{example, synonym};
+use crate::command::settings::SETTINGS;
 use crate::config::SimError;
 use crate::world::network::UnknownMessage;
 
@@ -128,8 +129,30 @@ pub enum Mistake {
     #[error(transparent)]
     Rule(#[from] UnknownRule),
     /// An invalid world configuration.
-    #[error("{}", with_option_names(.0))]
+    #[error("{}", with_names(.0, false))]
     World(SimError),
+    /// The same, in a line that names its settings as TiKV does.
+    #[error("{}", with_names(.0, true))]
+    TikvWorld(SimError),
+    /// A malformed value of a setting of TiKV.
+    #[error("`{key}`: {why}")]
+    Setting {
+        /// Its name.
+        key: String,
+        /// The problem.
+        why: Box<Mistake>,
+    },
+    /// The file of `config=` cannot be used.
+    #[error("{file}: {why}")]
+    ConfigFile {
+        /// The file, as the script names it.
+        file: String,
+        /// The problem.
+        why: String,
+    },
+    /// `for` after a command that has no end.
+    #[error("only a fault that lasts can have `for`; remove it")]
+    NoLastingFault,
     /// The node did not win the election.
     #[error(
         "n{node} was not elected: {error}; it needs a majority that hears no leader, so try `transfer n{node}`"
@@ -219,25 +242,14 @@ pub(crate) fn nearest<'a>(
     (distance <= word.chars().count().max(3) / 3).then_some(nearest)
 }
 
-/// Words an invalid configuration with the options of `world` in place of the fields of `Config`.
-fn with_option_names(error: &SimError) -> String {
-    const OPTIONS: [(&str, &str); 11] = [
-        ("base_tick", "tick"),
-        ("heartbeat_ticks", "heartbeat"),
-        ("election_ticks", "election"),
-        ("allowed_drift", "drift"),
-        ("max_leader_lease", "lease"),
-        ("renew_lease_advance", "renew-advance"),
-        ("hibernate_after_ticks", "hibernate"),
-        ("raft_log_gc_entries", "log-gc"),
-        ("raft_log_max_entries", "log-max"),
-        ("follower_read_max_log_gap", "log-gap"),
-        ("read_index_retry_ticks", "retry"),
-    ];
-
+/// Words an invalid configuration with the options of `world` in place of the fields of `Config`, or with their
+/// names in TiKV.
+fn with_names(error: &SimError, is_for_tikv: bool) -> String {
     let mut text = error.to_string();
-    for (field, option) in OPTIONS {
-        text = text.replace(field, &format!("`{option}`"));
+    for setting in SETTINGS.iter().filter(|setting| !setting.field.is_empty()) {
+        let name =
+            if is_for_tikv && !setting.tikv.is_empty() { setting.tikv } else { setting.option };
+        text = text.replace(setting.field, &format!("`{name}`"));
     }
     text
 }

@@ -8,6 +8,7 @@ mod examples;
 pub(crate) mod mistake;
 mod parse;
 mod print;
+pub(crate) mod settings;
 pub(crate) mod words;
 
 use std::time::Duration;
@@ -113,6 +114,18 @@ impl Command {
             Command::Slow { edges, .. } => Command::Slow { edges, extra: Duration::ZERO },
             Command::Cut { edges } => Command::Mend { edges },
             _ => return None,
+        })
+    }
+
+    /// The command that ends a fault of a script; `None` if this is no lasting fault.
+    pub(crate) fn end_of_fault(&self) -> Option<Command> {
+        Some(match self.clone() {
+            Command::Spoil { fault, .. } => Command::Spoil { fault, percent: 0 },
+            Command::SetRoom { nodes, .. } => Command::SetRoom { nodes, room: Room::Enough },
+            Command::SetClock { nodes, change: ClockChange::Rate { .. } | ClockChange::Freeze } => {
+                Command::SetClock { nodes, change: ClockChange::Run }
+            }
+            _ => return self.end(),
         })
     }
 }

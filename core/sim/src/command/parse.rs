@@ -264,7 +264,10 @@ impl Known {
     pub(crate) fn region(self, words: &mut Words<'_>) -> Result<u64, Mistake> {
         match words.region() {
             Some(region) => self.existing(region),
-            None => Ok(1),
+            None => {
+                words.has_default_region = true;
+                Ok(1)
+            }
         }
     }
 

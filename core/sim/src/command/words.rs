@@ -36,7 +36,7 @@ impl<'a> Line<'a> {
         if label.is_some() {
             words.pop_front();
         }
-        Line::Command { label, words: Words(words) }
+        Line::Command { label, words: Words { rest: words, has_default_region: false } }
     }
 }
 
@@ -44,17 +44,21 @@ impl<'a> Line<'a> {
 ///
 /// A key or value may begin with `#`, so a comment begins only where the command may end.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Words<'a>(VecDeque<&'a str>);
+pub(crate) struct Words<'a> {
+    rest: VecDeque<&'a str>,
+    /// Whether the line has left out a region, and so means the first.
+    pub(crate) has_default_region: bool,
+}
 
 impl<'a> Words<'a> {
     /// Consumes the next word. `what` describes it in the error if it is missing.
     pub(crate) fn word(&mut self, what: &'static str) -> Result<&'a str, Mistake> {
-        self.0.pop_front().ok_or(Mistake::Missing(what))
+        self.rest.pop_front().ok_or(Mistake::Missing(what))
     }
 
     /// The next word, unless it begins a comment.
     pub(crate) fn peek(&self) -> Option<&'a str> {
-        self.0.front().copied().filter(|word| !word.starts_with('#'))
+        self.rest.front().copied().filter(|word| !word.starts_with('#'))
     }
 
     /// Consumes the next word, which must be one of the given keywords.
@@ -64,7 +68,7 @@ impl<'a> Words<'a> {
         known: &[&'static str],
     ) -> Result<&'static str, Mistake> {
         let word = self.peek().unwrap_or_default();
-        self.0.pop_front();
+        self.rest.pop_front();
         if is_bare_number(word) {
             return Err(Mistake::NoUnit(word.to_owned()));
         }
@@ -75,31 +79,39 @@ impl<'a> Words<'a> {
 
     /// Consumes the next word if it equals `word`.
     pub(crate) fn flag(&mut self, word: &str) -> bool {
-        let is_next = self.0.front() == Some(&word);
+        let is_next = self.rest.front() == Some(&word);
         if is_next {
-            self.0.pop_front();
+            self.rest.pop_front();
         }
         is_next
     }
 
     /// Consumes the next word if it is `key=value`, and returns the value.
     pub(crate) fn option(&mut self, key: &str) -> Option<&'a str> {
-        let value = self.0.front()?.strip_prefix(key)?.strip_prefix('=')?;
-        self.0.pop_front();
+        let value = self.rest.front()?.strip_prefix(key)?.strip_prefix('=')?;
+        self.rest.pop_front();
         Some(value)
+    }
+
+    /// Removes the first `key=value` at or after position `from`, and returns the value.
+    pub(crate) fn take_option(&mut self, from: usize, key: &str) -> Option<&'a str> {
+        let value = |word: &'a str| word.strip_prefix(key)?.strip_prefix('=');
+        let mut options = self.rest.iter().skip(from).take_while(|word| !word.starts_with('#'));
+        let position = from + options.position(|word| value(word).is_some())?;
+        value(self.rest.remove(position)?)
     }
 
     /// Consumes the next word if it is any `key=value`.
     pub(crate) fn any_option(&mut self) -> Option<(&'a str, &'a str)> {
         let option = self.peek()?.split_once('=')?;
-        self.0.pop_front();
+        self.rest.pop_front();
         Some(option)
     }
 
     /// Consumes the next word if it is a duration.
     pub(crate) fn maybe_span(&mut self) -> Option<Duration> {
-        let found = span(self.0.front()?).ok()?;
-        self.0.pop_front();
+        let found = span(self.rest.front()?).ok()?;
+        self.rest.pop_front();
         Some(found)
     }
 
@@ -110,7 +122,7 @@ impl<'a> Words<'a> {
 
     /// Whether a word at or after position `from` is `word` or `word=value`.
     pub(crate) fn has(&self, from: usize, word: &str) -> bool {
-        let mut rest = self.0.iter().skip(from).take_while(|word| !word.starts_with('#'));
+        let mut rest = self.rest.iter().skip(from).take_while(|word| !word.starts_with('#'));
         rest.any(|candidate| {
             candidate.strip_prefix(word).is_some_and(|end| end.is_empty() || end.starts_with('='))
         })
@@ -123,16 +135,16 @@ impl<'a> Words<'a> {
 
     /// Consumes the next word if it is a region such as `r2`.
     pub(crate) fn region(&mut self) -> Option<u64> {
-        let found = self.0.front().and_then(|word| numbered(word, 'r'));
+        let found = self.rest.front().and_then(|word| numbered(word, 'r'));
         if found.is_some() {
-            self.0.pop_front();
+            self.rest.pop_front();
         }
         found
     }
 
     /// Consumes the rest of the line as text, up to a `#` that stands alone.
     pub(crate) fn rest(&mut self) -> String {
-        let rest: Vec<&str> = self.0.drain(..).take_while(|word| *word != "#").collect();
+        let rest: Vec<&str> = self.rest.drain(..).take_while(|word| *word != "#").collect();
         rest.join(" ")
     }
 
@@ -160,13 +172,13 @@ fn is_decimal(letter: char) -> bool {
     letter.is_ascii_digit() || letter == '.'
 }
 
-/// Parses a duration: `25ms`, `1.5s`, `500us`, `100µs` or `10ns`.
+/// Parses a duration: `2m`, `25ms`, `1.5s`, `500us`, `100µs` or `10ns`.
 pub(crate) fn span(word: &str) -> Result<Duration, Mistake> {
     if is_bare_number(word) {
         return Err(Mistake::NoUnit(word.to_owned()));
     }
 
-    let what = "a duration, such as 25ms or 1.5s; the units are s, ms, us and ns";
+    let what = "a duration, such as 25ms or 1.5s; the units are m, s, ms, us and ns";
     let ns = nanoseconds(word).ok_or_else(|| Mistake::BadForm { word: word.to_owned(), what })?;
     Ok(Duration::from_nanos(ns))
 }
@@ -174,6 +186,10 @@ pub(crate) fn span(word: &str) -> Result<Duration, Mistake> {
 /// Converts a duration exactly. Returns `None` unless it is a `u64` of nanoseconds, as simulated time is.
 fn nanoseconds(word: &str) -> Option<u64> {
     let (number, unit) = word.split_at(word.find(|letter| !is_decimal(letter))?);
+    if matches!(unit, "m" | "min") {
+        return nanoseconds(&format!("{number}s"))?.checked_mul(60);
+    }
+
     let decimals = match unit {
         "s" => 9,
         "ms" => 6,
@@ -289,6 +305,8 @@ mod tests {
     #[test]
     fn durations_need_units() {
         assert_eq!(span("2s"), Ok(Duration::from_secs(2)));
+        assert_eq!(span("1.5m"), Ok(Duration::from_secs(90)));
+        assert_eq!(span("2min"), Ok(Duration::from_secs(120)));
         assert_eq!(span("7us"), Ok(Duration::from_micros(7)));
         assert_eq!(span("1.5ms"), Ok(Duration::from_micros(1_500)));
         assert_eq!(span("0.000000001s"), Ok(Duration::from_nanos(1)));

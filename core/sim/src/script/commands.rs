@@ -25,6 +25,7 @@ impl Stage {
             return Err(Mistake::UnknownCommand { name: name.to_owned(), known: COMMANDS });
         };
         self.allow(&command, label)?;
+        self.schedule_end(&command, words)?;
         let next_region = self.world.regions_made() + 1;
         let absent_peers = self.absent_peers(&command);
         let Executed { op, messages } = self.world.execute(&command);
@@ -45,6 +46,20 @@ impl Stage {
             (Command::Release { .. } | Command::Drop { .. }, _) => Ok(vec![counted(messages)]),
             (_, _) => Ok(absent_peers),
         }
+    }
+
+    /// Parses `for 15s` after a fault, and ends the fault then. The line itself takes no time.
+    fn schedule_end(&mut self, fault: &Command, words: &mut Words<'_>) -> Result<(), Mistake> {
+        if !words.flag("for") {
+            self.world.note_script_command(fault);
+            return Ok(());
+        }
+
+        let duration = words.span("the duration of the fault, such as 15s")?;
+        if !self.world.note_timed_fault(fault, duration) {
+            return Err(Mistake::NoLastingFault);
+        }
+        Ok(())
     }
 
     /// The result of a request, after waiting for it if it has no label.

@@ -28,6 +28,7 @@
 
 mod changes;
 mod commands;
+mod config_file;
 mod repeat;
 mod requests;
 mod setup;
@@ -49,6 +50,7 @@ use crate::oracle::{Invariant, Violation};
 use crate::world::World;
 use crate::world::run::panic_message;
 
+pub use self::config_file::{Inlined, inline_config};
 pub use self::shrink::shrink;
 pub use self::size::{MAX_DETAILED_REQUESTS, MAX_REPEATED, MAX_TIME, count_requests};
 pub use crate::command::mistake::{Mistake, PlayError};
@@ -157,11 +159,13 @@ fn play_lines(
     change: &dyn Fn(&mut SimConfig) -> Output,
     ends: &dyn Fn(&World) -> bool,
 ) -> Result<Played, PlayError> {
+    let read = |file: &str| std::fs::read_to_string(file).map_err(|error| error.to_string());
+    let Inlined { script, mut not_modelled } = inline_config(script, read)?;
     let (mut played, mut stage) = (Vec::new(), None);
 
     // Old values must be kept from the start. Doing so in vain, as for a comment, changes no result.
     let has_stale_reads = script.contains("stale=");
-    for (number, text) in (1..).zip(lines(script)) {
+    for (number, text) in (1..).zip(lines(&script)) {
         match Line::parse(text) {
             Line::Arrow => {}
             Line::Prose => {
@@ -170,12 +174,11 @@ fn play_lines(
             Line::Command { label, words } => {
                 let next_change = count_changes(&stage);
                 let output = command(&mut stage, label, words, change, has_stale_reads);
-                played.push(PlayedLine {
-                    text,
-                    label,
-                    change: (count_changes(&stage) > next_change).then_some(next_change),
-                    output: output.map_err(|why| why.at(number, text))?,
-                });
+                let mut output = output.map_err(|why| why.at(number, text))?;
+                output.extend(not_modelled.take());
+
+                let change = (count_changes(&stage) > next_change).then_some(next_change);
+                played.push(PlayedLine { text, label, change, output });
             }
         }
         if stage.as_ref().is_some_and(|stage| stage.has_panicked || ends(&stage.world)) {
@@ -236,7 +239,8 @@ fn command(
         if stage.is_some() {
             return Err(Mistake::SecondWorld);
         }
-        let Setup { sim: mut config, calls, is_tikv } = setup::parse(&mut words)?;
+        let Setup { sim: mut config, calls, is_tikv, has_tikv_names, elects_leaders, .. } =
+            setup::parse(&mut words)?;
         let output = change(&mut config);
         let world = match words.flag("unchecked") {
             true => World::new_unchecked(config),
@@ -244,12 +248,16 @@ fn command(
         };
         words.end()?;
 
-        let mut world = world.map_err(Mistake::World)?;
+        let mut world =
+            world.map_err(if has_tikv_names { Mistake::TikvWorld } else { Mistake::World })?;
         (world.calls.config, world.keeps_early_votes) = (calls, is_tikv);
         if has_stale_reads {
             world.enable_stale_reads();
         }
-        *stage = Some(Stage { is_tikv, ..Stage::new(world, output) });
+        let stage = stage.insert(Stage { is_tikv, ..Stage::new(world, output) });
+        if elects_leaders {
+            stage.world.elect_balanced();
+        }
         return Ok(Vec::new());
     }
     if !COMMANDS.split(", ").any(|known| known == name) {
@@ -257,9 +265,15 @@ fn command(
     }
 
     let stage = stage.as_mut().ok_or(Mistake::NoWorld)?;
+    let regions = stage.world.regions.len();
     let output = stage.catch_panic(|stage| stage.command(name, label, &mut words));
     let mut output = output.transpose()?.unwrap_or_default();
     words.end()?;
+
+    // `run until` has its own words for what it has waited for.
+    if words.has_default_region && regions > 1 && name != "run" {
+        output.push(format!("only r1, of {regions} regions"));
+    }
     output.extend(stage.new_violations());
     Ok(output)
 }

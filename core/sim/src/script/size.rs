@@ -31,7 +31,9 @@ pub fn count_requests(script: &str) -> Result<u64, PlayError> {
             continue;
         }
 
-        repeated += schedule(&mut words).map_err(|why| why.at(number, text))?.requests;
+        let schedule = schedule(&mut words).map_err(|why| why.at(number, text))?;
+        repeated =
+            schedule.requests.saturating_mul(schedule.clients.max(1)).saturating_add(repeated);
         if repeated > MAX_REPEATED {
             let what = "within the limit of 1,000,000 repeated requests in a script; use a longer \
                         interval or a shorter duration";

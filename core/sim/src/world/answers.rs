@@ -181,6 +181,7 @@ impl World {
             self.count(op, &result);
         }
         self.request_mut(op).result = result;
+        self.resume_waiting_client(op);
         if !is_late && let Some(client) = self.request(op).client {
             self.client_answered(client, op);
         }

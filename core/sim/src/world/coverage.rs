@@ -9,6 +9,7 @@ use raftlens_core::{Instant, LeaseState, RegionId};
 
 use crate::disk::Disk;
 use crate::world::World;
+use crate::world::observe::select;
 use crate::world::steer::Situation;
 
 /// The state of a peer whose changes are events.
@@ -61,14 +62,14 @@ impl PeerState {
 impl World {
     /// Records the changes of role, term and lease on a node since its last observation. The reads
     /// that count are those from before, because such a change ends most of them.
-    pub(crate) fn cover_transitions(&mut self, node: u64) {
+    pub(crate) fn cover_transitions(&mut self, node: u64, regions: &[RegionId]) {
         let at_ns = self.now_ns();
         let World { nodes, situations, .. } = self;
         let Some(running) = &mut nodes[node as usize - 1].running else { return };
         let now = running.ctx.monotonic_raw_now();
 
         let mut has_changed = false;
-        for (region, fsm) in &running.fsms {
+        for (region, fsm) in select(&running.fsms, regions) {
             let state = PeerState::of(&fsm.peer, now);
             let Some(before) = running.observed.insert(*region, state) else {
                 // A peer that a split or a message has created.
@@ -98,7 +99,9 @@ impl World {
 
         let state = running.fsms.get(&RegionId(region)).map(|fsm| PeerState::of(&fsm.peer, now));
         let role = state.map_or("no replica", PeerState::role_name);
-        let changes = running.fsms.values().filter_map(|fsm| change_in_progress(&fsm.peer));
+        let regions = running.regions_to_observe();
+        let changes =
+            select(&running.fsms, &regions).filter_map(|(_, fsm)| change_in_progress(&fsm.peer));
         for during in changes.chain(state.and_then(|state| state.read)).chain(["nothing else"]) {
             situations.entry(Situation { what, during, role }).or_insert(at_ns);
         }

@@ -439,7 +439,7 @@ impl World {
     /// test little.
     fn random_change_of_peers(&mut self) {
         let region = self.random_region();
-        let Some(known) = self.regions.iter().find(|known| known.id == region).cloned() else {
+        let Some(known) = self.known_region(region).cloned() else {
             return;
         };
         let count = self.nemesis.rng.random_range(1..=2);

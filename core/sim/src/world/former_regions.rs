@@ -22,15 +22,24 @@ pub(crate) struct FormerRegion {
 impl World {
     /// Adopts PD's current regions, and remembers those whose range may have changed.
     pub(crate) fn update_regions(&mut self) {
+        let revision = self.pd.revision();
+        if std::mem::replace(&mut self.pd_revision, revision) == revision {
+            return;
+        }
+
         let until_ns = self.now_ns();
         for region in std::mem::replace(&mut self.regions, self.pd.regions()) {
-            let is_current = self.regions.iter().any(|current| {
-                current.id == region.id && current.epoch.version == region.epoch.version
-            });
-            if !is_current {
+            let current = self.known_region(region.id);
+            if current.is_none_or(|current| current.epoch.version != region.epoch.version) {
                 self.former_regions.push(FormerRegion { region, until_ns });
             }
         }
+    }
+
+    /// Returns PD's view of a region.
+    pub(crate) fn known_region(&self, id: u64) -> Option<&Arc<Region>> {
+        let position = self.regions.binary_search_by_key(&id, |region| region.id).ok()?;
+        self.regions.get(position)
     }
 
     /// The epoch versions of the former views of `key` that a client may still have.

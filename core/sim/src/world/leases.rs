@@ -2,19 +2,21 @@
 
 use std::sync::Arc;
 
-use raftlens_core::{Clock, LeaseState, Region, RegionId};
+use raftlens_core::{AdminCommand, Clock, LeaseState, Region, RegionId};
 
 use crate::oracle::{
     Invariant, LeaseHolder, lease_exclusive, lease_promised, no_candidate_after_split,
 };
 use crate::world::World;
+use crate::world::observe::select;
+use crate::world::requests::{OpId, RequestBody};
 
 impl World {
     /// Checks the leases that a change on a node may have made unsafe.
-    pub(crate) fn check_leases(&mut self, id: u64) {
+    pub(crate) fn check_leases(&mut self, id: u64, regions: &[RegionId]) {
         let Some(running) = &self.node(id).running else { return };
         let mut found = Vec::new();
-        for (region, fsm) in &running.fsms {
+        for (region, fsm) in select(&running.fsms, regions) {
             // A lease becomes unsafe when its leader renews it, or when a voter's promise ends.
             let is_leader = fsm.peer.is_leader();
             if is_leader || fsm.peer.would_grant_vote(&running.ctx) {
@@ -61,13 +63,33 @@ impl World {
 
     /// The usable leases on keys of `keys`, on all nodes but `except`.
     fn other_lease_holders(&self, except: u64, keys: &Region) -> impl Iterator<Item = LeaseHolder> {
+        let own = keys.region_id();
+        let is_resized = self.resized.contains(&own);
+        let resized = self.resized.iter().copied().take_while(move |_| is_resized);
+        let candidates = resized.chain((!is_resized).then_some(own));
+
         let others = self.nodes.iter().filter(move |node| node.id != except);
         others.flat_map(move |node| {
-            let running = node.running.iter();
-            let fsms = running.flat_map(|running| running.fsms.iter());
-            let overlapping = fsms.filter(|(_, fsm)| fsm.peer.region().overlaps(keys));
-            overlapping.filter_map(move |(region, _)| self.lease_holder(node.id, *region))
+            candidates.clone().filter_map(move |region| {
+                let fsm = node.running.as_ref()?.fsms.get(&region)?;
+                fsm.peer.region().overlaps(keys).then(|| self.lease_holder(node.id, region))?
+            })
         })
+    }
+
+    /// Notes the regions whose ranges a request may change.
+    pub(crate) fn note_resized(&mut self, op: OpId) {
+        let request = self.request(op);
+        let RequestBody::Admin(admin) = &request.what else { return };
+        let mut regions = match admin.as_ref() {
+            AdminCommand::Split(split) => {
+                Vec::from_iter(split.pieces.iter().map(|it| it.region_id))
+            }
+            AdminCommand::PrepareMerge(prepare) => vec![prepare.target.id],
+            _ => return,
+        };
+        regions.push(request.region);
+        self.resized.extend(regions.into_iter().map(RegionId));
     }
 
     /// A node's usable lease for a region, on its peer or on a reader.

@@ -33,13 +33,14 @@ pub(crate) mod steer;
 pub(crate) mod story;
 pub(crate) mod tally;
 pub(crate) mod waiting;
+mod writer;
+pub(crate) mod zones;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use raftlens_core::internal::PeerMsg;
-use raftlens_core::{Config, Error, Pd, PeerMeta, Region, Rule, StoreId, ThreadReadId};
+use raftlens_core::{Config, Error, Pd, PeerMeta, Region, RegionId, Rule, StoreId, ThreadReadId};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
@@ -54,6 +55,7 @@ use crate::oracle::{
 use crate::trace_log::TraceLog;
 use crate::world::calls::Calls;
 use crate::world::client::{Interest, SimClient};
+use crate::world::control::script_faults::ScriptFaults;
 use crate::world::faults::Nemesis;
 use crate::world::former_regions::FormerRegion;
 use crate::world::load::Load;
@@ -88,8 +90,12 @@ pub struct World {
     pub(crate) nodes: Vec<Node>,
     /// The incarnation of each node, stamped on messages sent to it.
     pub(crate) incarnations: Vec<u32>,
-    /// PD's view of the regions; never empty.
+    /// PD's view of the regions, ordered by ID; never empty.
     pub(crate) regions: Vec<Arc<Region>>,
+    /// The revision of PD at which that view was taken.
+    pub(crate) pd_revision: u64,
+    /// The regions of all splits and merges that were requested. Only these can overlap another.
+    pub(crate) resized: BTreeSet<RegionId>,
     /// The views that PD has replaced by a newer version or dropped, oldest first.
     pub(crate) former_regions: Vec<FormerRegion>,
     /// The ID of the next region that a split creates.
@@ -115,12 +121,15 @@ pub struct World {
     pub(crate) has_flashbacks: bool,
     /// Whether a vote request waits for the split that creates its peer.
     pub(crate) keeps_early_votes: bool,
+    pub(crate) script_faults: ScriptFaults,
     /// Whether read costs spare the reads that pass a Raft thread.
     pub(crate) burdens_only_local_reads: bool,
     /// Number of active faults that keep the clients idle.
     pub(crate) lulls: u32,
     /// Number of times that a leader hibernated.
     pub(crate) sleeps: u64,
+    /// Number of times that a round has handled a region.
+    pub(crate) polled_regions: u64,
     pub(crate) oracles: Oracles,
     pub(crate) violations: Vec<Violation>,
     pub(crate) log: TraceLog,
@@ -167,12 +176,14 @@ impl World {
         let clients = (0..config.clients).map(|id| SimClient::new(config.seed, id)).collect();
         let mut world = World {
             core: Arc::new(config.core.clone()),
-            network: Network::new(nodes.len(), config.latency_ns.clone()),
+            network: Network::new(nodes.len(), config.latency_ns.clone(), config.zones),
             incarnations: vec![0; nodes.len()],
             nodes,
             next_region_id: regions.len() as u64 + 1,
-            next_peer_id: 1_000_000,
+            next_peer_id: (regions.len() as u64 + 1).max(10_000) * 100,
             dismissed: BTreeSet::new(),
+            pd_revision: pd.revision(),
+            resized: BTreeSet::new(),
             pd,
             regions: regions.into_iter().map(Arc::new).collect(),
             former_regions: Vec::new(),
@@ -190,9 +201,11 @@ impl World {
             speaks_as: None,
             has_flashbacks: false,
             keeps_early_votes: false,
+            script_faults: ScriptFaults::default(),
             burdens_only_local_reads: false,
             lulls: 0,
             sleeps: 0,
+            polled_regions: 0,
             oracles: Oracles::default(),
             violations: Vec::new(),
             log: TraceLog::new(),
@@ -252,7 +265,7 @@ impl World {
             self.record_event(Some(id), 0, NodeEvent::Started);
             self.maybe_follow_with_fault(id);
         }
-        self.observe(id);
+        self.observe_regions(id, &self.regions_on(id));
         Ok(())
     }
 
@@ -292,6 +305,10 @@ impl World {
                 self.note(node, "persisted", "");
                 self.on_raft_thread(node, World::persisted);
             }
+            Event::LogWritten { node, incarnation } if self.runs(node, incarnation) => {
+                self.note(node, "log-written", "");
+                self.log_written(node);
+            }
             Event::Apply { node, incarnation } if self.runs(node, incarnation) => self.apply(node),
             Event::ContinuePoll { node, incarnation } if self.runs(node, incarnation) => {
                 self.note(node, "polls-on", "");
@@ -301,6 +318,7 @@ impl World {
             Event::Tick { .. }
             | Event::Poll { .. }
             | Event::Persisted { .. }
+            | Event::LogWritten { .. }
             | Event::ContinuePoll { .. }
             | Event::Apply { .. } => {}
             Event::Client { client } => self.client_step(client),
@@ -313,6 +331,7 @@ impl World {
             Event::Route { op } => self.route(op),
             Event::ReadersResume => self.take_answers(),
             Event::Turn { seed } => self.execute_random(Command::Reseed { seed }),
+            Event::ScriptFaultEnds { number } => self.end_timed_fault(number),
             Event::FaultsBegin => self.faults_begin(),
             Event::FaultHits { fault, node } => self.hit(fault, node),
             Event::FaultEnds { number } => self.fault_ends(number),
@@ -360,9 +379,7 @@ impl World {
             running.ctx.disk_space.sample(&node.disk, self.core.disk_reserve_bytes);
             let now = running.ctx.monotonic_raw_now();
             running.ctx.watchdog.on_tick(|| running.router.waiting_since(), now);
-            for region in running.router.regions() {
-                running.router.post(region, PeerMsg::Tick);
-            }
+            running.router.tick(now_ns / tick_ns, running.ctx.config.hibernated_tick_interval);
         }
         self.note(id, "tick", "");
         let late_ns = random_span(&mut self.rng, &late_ns);
@@ -380,9 +397,14 @@ impl World {
             .is_some_and(|running| running.stage == PollStage::Persisting)
     }
 
+    /// The regions of which a node runs a peer.
+    pub(crate) fn regions_on(&self, node: u64) -> Vec<RegionId> {
+        self.node(node).running.iter().flat_map(|running| running.fsms.keys().copied()).collect()
+    }
+
     /// The peer of a region on a node.
     pub(crate) fn peer_meta(&self, region: u64, node: u64) -> Option<PeerMeta> {
-        let region = self.regions.iter().find(|known| known.id == region)?;
+        let region = self.known_region(region)?;
         region.peer_on(StoreId(node)).copied()
     }
 }

@@ -13,6 +13,7 @@ use rand::rngs::SmallRng;
 
 use crate::command::mistake::nearest;
 use crate::world::tally::Tally;
+use crate::world::zones::Zones;
 
 /// Selects messages by type and region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -133,6 +134,7 @@ pub(crate) struct Network {
     nodes: usize,
     edges: Vec<Edge>,
     latency_ns: Range<u64>,
+    zones: Zones,
     holds: Vec<Hold>,
     parked: Vec<RaftMessage>,
     pub(crate) counts: NetworkCounts,
@@ -143,10 +145,10 @@ pub(crate) struct Network {
 const REORDER_NS: Range<u64> = 100_000..60_000_000;
 
 impl Network {
-    pub(crate) fn new(nodes: usize, latency_ns: Range<u64>) -> Self {
+    pub(crate) fn new(nodes: usize, latency_ns: Range<u64>, zones: Zones) -> Self {
         let edges = vec![Edge::default(); nodes * nodes];
         let (holds, parked, counts) = (Vec::new(), Vec::new(), NetworkCounts::default());
-        Network { nodes, edges, latency_ns, holds, parked, counts, tally: None }
+        Network { nodes, edges, latency_ns, zones, holds, parked, counts, tally: None }
     }
 
     pub(crate) fn edge(&mut self, from: u64, to: u64) -> &mut Edge {
@@ -190,7 +192,9 @@ impl Network {
             true => self.latency_ns.start,
             false => rng.random_range(self.latency_ns.clone()),
         };
-        let edge = self.edge(message.from.store_id, message.to.store_id);
+        let (from, to) = (message.from.store_id, message.to.store_id);
+        let latency_ns = self.zones.transit_ns(from, to, rng).unwrap_or(latency_ns);
+        let edge = self.edge(from, to);
         let execute_random =
             |rng: &mut SmallRng, percent| percent > 0 && rng.random_range(0..100) < percent;
         if edge.cuts > 0 || execute_random(rng, edge.drop_percent) {
@@ -353,11 +357,11 @@ mod tests {
 
     #[test]
     fn an_edge_keeps_its_order_and_reordering_does_not() {
-        let mut network = Network::new(2, 100..100_000);
+        let mut network = Network::new(2, 100..100_000, Zones::default());
         let arrived = run(&mut network, 500);
         assert!(arrived.iter().map(|(_, index)| *index).eq(0..500));
 
-        let mut network = Network::new(2, 100..100_000);
+        let mut network = Network::new(2, 100..100_000, Zones::default());
         network.edge(1, 2).reorder_percent = 30;
         let arrived = run(&mut network, 500);
         assert_eq!(arrived.len(), 500);
@@ -366,7 +370,7 @@ mod tests {
 
     #[test]
     fn faults_lose_and_repeat_messages() {
-        let mut network = Network::new(2, 1..1);
+        let mut network = Network::new(2, 1..1, Zones::default());
         network.edge(1, 2).drop_percent = 50;
         let lost = 500 - run(&mut network, 500).len() as u64;
         assert!((150..350).contains(&lost), "{lost}");
@@ -384,7 +388,7 @@ mod tests {
 
     #[test]
     fn a_hold_parks_its_type_on_its_edge_alone() {
-        let mut network = Network::new(2, 1..1);
+        let mut network = Network::new(2, 1..1, Zones::default());
         let mut rng = SmallRng::seed_from_u64(1);
         let pattern = MessagePattern::parse("MsgTimeoutNow").unwrap();
         network.hold(pattern, 1, 2);

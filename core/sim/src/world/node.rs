@@ -26,6 +26,7 @@ use crate::world::control::StoppedRead;
 use crate::world::coverage::PeerState;
 use crate::world::halts::Halt;
 use crate::world::requests::OpId;
+use crate::world::writer::Writer;
 
 /// The state of a node's Raft thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,6 +102,7 @@ pub(crate) struct Running {
     /// Peers destroyed in this round.
     pub(crate) ended: BTreeMap<RegionId, PeerFsm<Disk>>,
     pub(crate) apply: VecDeque<ApplyTask>,
+    pub(crate) writer: Writer,
     /// The reads that blocked reader threads have yet to send to a mailbox.
     pub(crate) unrouted: BTreeMap<OpId, PeerMsg<DiskSnapshot>>,
     pub(crate) apply_planned: bool,
@@ -201,6 +203,7 @@ impl Node {
             round: Round::default(),
             ended: BTreeMap::new(),
             apply: VecDeque::new(),
+            writer: Writer::default(),
             unrouted: BTreeMap::new(),
             apply_planned: false,
             apply_started_at: Instant::default(),
@@ -276,10 +279,13 @@ impl Node {
         running.router.close();
         let fsms = running.fsms.values_mut().chain(running.ended.values_mut());
         fsms.for_each(|fsm| fsm.peer.stop());
-        let in_flight = running.stage == PollStage::Persisting && rng.random();
-        if in_flight {
-            // The write reached the disk but was not acknowledged. If the engine rejects it, it did
-            // not.
+
+        // A write in progress may have reached the disk unacknowledged. If the engine rejects it, it did not.
+        if let Some((group, _)) = &running.writer.syncing {
+            if rng.random() {
+                let _ = group.write(&self.disk);
+            }
+        } else if running.stage == PollStage::Persisting && rng.random() {
             let _ = self.disk.write(&running.ctx.effects.writes, Durability::Synced);
         }
         let survivors = rng.random_range(0..=self.disk.unsynced_writes());

@@ -2,9 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use raftlens_core::RegionId;
+use raftlens_core::internal::PeerFsm;
+
+use crate::disk::Disk;
 use crate::history::{History, Op};
 use crate::oracle::{Invariant, Violation};
 use crate::world::World;
+use crate::world::node::Running;
 use crate::world::requests::{AskRead, OpId, OpResult, RequestBody};
 use crate::world::story::NodeEvent;
 
@@ -17,14 +22,45 @@ const CAUSES_MAX: usize = 6;
 /// Violations kept of each kind. Later ones only repeat the first.
 const VIOLATIONS_MAX: usize = 3;
 
+/// A store with up to this many peers has all of them observed after each round. That notices a lease violation
+/// before the next tick of its region. Random runs stay well below it.
+const FEW_PEERS: usize = 32;
+
+/// Iterates over the peers of some regions.
+pub(super) fn select<'a>(
+    fsms: &'a BTreeMap<RegionId, PeerFsm<Disk>>,
+    regions: &'a [RegionId],
+) -> impl Iterator<Item = (&'a RegionId, &'a PeerFsm<Disk>)> {
+    regions.iter().filter_map(|region| fsms.get_key_value(region))
+}
+
+impl Running {
+    /// Returns the regions to observe in the current round, ordered by ID.
+    pub(super) fn regions_to_observe(&self) -> Vec<RegionId> {
+        if self.fsms.len() <= FEW_PEERS {
+            return self.fsms.keys().copied().collect();
+        }
+
+        let mut regions = Vec::from_iter(self.polled.iter().map(|(region, _)| *region));
+        regions.sort_unstable();
+        regions
+    }
+}
+
 impl World {
-    /// Observes a node after a change.
+    /// Observes a node during a round, or at its end.
     pub(crate) fn observe(&mut self, id: u64) {
+        let Some(running) = &self.node(id).running else { return };
+        self.observe_regions(id, &running.regions_to_observe());
+    }
+
+    /// Observes some peers of a node.
+    pub(crate) fn observe_regions(&mut self, id: u64, regions: &[RegionId]) {
         let now_ns = self.now_ns();
         let World { nodes, oracles, log, sleeps, .. } = self;
         let node = &mut nodes[id as usize - 1];
         let Some(running) = &mut node.running else { return };
-        for (region, fsm) in &running.fsms {
+        for (region, fsm) in select(&running.fsms, regions) {
             let (region, is_asleep) = (region.0, fsm.peer.hibernation.is_asleep());
             if is_asleep && running.asleep.insert(region) {
                 *sleeps += u64::from(fsm.peer.is_leader());
@@ -34,7 +70,7 @@ impl World {
             }
         }
         let mut found = Vec::new();
-        for (region, fsm) in &running.fsms {
+        for (region, fsm) in select(&running.fsms, regions) {
             let (peer, region) = (&fsm.peer, region.0);
             let applied = peer.storage().applied_index();
             if let Err(words) =
@@ -62,9 +98,9 @@ impl World {
         for (invariant, words) in found {
             self.violate(invariant, words, Vec::new());
         }
-        self.check_leases(id);
-        self.record_changes(id);
-        self.cover_transitions(id);
+        self.check_leases(id, regions);
+        self.record_changes(id, regions);
+        self.cover_transitions(id, regions);
     }
 
     /// Describes the last region changes before and during these operations, which are often the

@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use raftlens_core::engine::{Durability, Engine};
 use raftlens_core::internal::{
-    ApplyTask, ClockHandle, EffectSink, Mailbox, NO_REGION, PeerFsm, PeerMsg, PollContext, Polled,
-    ReplacePeer, Resident, Round, Router, Scheduled, Work, create_peers_on_messages,
-    handle_messages,
+    ApplyTask, ClockHandle, EffectSink, Mailbox, NO_REGION, PeerFsm, PeerMsg, PendingWrite,
+    PollContext, Polled, ReplacePeer, Resident, Round, RoundWait, Router, Scheduled, Work,
+    WriteTask, create_peers_on_messages, handle_messages,
 };
-use raftlens_core::{Error, Pd, PdTask, RaftMessage, RegionId};
+use raftlens_core::{Error, Instant, Pd, PdTask, RaftMessage, RegionId};
 use rand::RngExt;
 use rand::rngs::SmallRng;
 
@@ -34,6 +34,7 @@ struct Simulated<'a> {
     ended: &'a mut BTreeMap<RegionId, PeerFsm<Disk>>,
     applied: &'a mut BTreeMap<RegionId, u64>,
     apply: &'a mut std::collections::VecDeque<ApplyTask>,
+    log_writes: &'a mut Vec<WriteTask>,
     router: &'a Router<DiskSnapshot>,
     scheduler: &'a tokio::sync::mpsc::UnboundedSender<Scheduled>,
     mailbox_capacity: usize,
@@ -76,6 +77,10 @@ impl EffectSink<Disk> for Simulated<'_> {
                 story.lost_last();
             }
         }
+    }
+
+    fn submit(&mut self, task: WriteTask) {
+        self.log_writes.push(task);
     }
 
     fn apply(&mut self, task: ApplyTask) {
@@ -137,6 +142,15 @@ impl EffectSink<Disk> for Simulated<'_> {
     }
 }
 
+impl Running {
+    /// Returns since when a message has waited for the regions that are next in the run queue.
+    fn next_round_waits_since(&self) -> Option<Instant> {
+        let regions = self.scheduled.iter().filter(|region| **region != NO_REGION);
+        let next = regions.take(self.ctx.config.poll_batch);
+        next.filter_map(|region| self.router.mailbox(*region)?.waiting_since()).min()
+    }
+}
+
 impl World {
     /// Schedules a round for a node with pending work.
     pub(crate) fn wake(&mut self, node: u64) {
@@ -169,7 +183,8 @@ impl World {
             return;
         }
         running.ctx.now = running.ctx.monotonic_raw_now();
-        running.ctx.note_running(running.router.waiting_since());
+        let waiting_since = running.next_round_waits_since();
+        running.ctx.note_running(waiting_since);
         running.polled.clear();
         running.round = Round::default();
         let unknown = running.router.take_unknown();
@@ -182,7 +197,10 @@ impl World {
         let Node { running, burdens, .. } = &mut self.nodes[index];
         let Some(running) = running else { return };
         let Running { ctx, scheduled, polled, others_first, .. } = running;
-        let keeper = scheduled.iter().position(|region| burdens.contains_key(region));
+        let keeper = match burdens.is_empty() {
+            true => None,
+            false => scheduled.iter().position(|region| burdens.contains_key(region)),
+        };
         let keeper = keeper.filter(|_| scheduled.len() == 1 || !*others_first);
         *others_first = keeper.is_some();
         let round: Vec<RegionId> = match keeper {
@@ -217,6 +235,7 @@ impl World {
             ctx.end_work(Work::Region(*region), since);
             true
         });
+        self.polled_regions += polled.len() as u64;
         self.note_read_ids(node);
         self.resume(node);
     }
@@ -275,10 +294,12 @@ impl World {
             let step =
                 self.with_store(node, |running, store| running.round.resume(running.ctx, store));
             self.plan_apply(node);
-            let written = match step {
+            let written = match step.and_then(|wait| self.start_log_write(node).map(|()| wait)) {
                 Ok(None) => return self.end_round(node),
-                Ok(Some(Durability::Synced)) => return self.wait_for_disk(node),
-                Ok(Some(Durability::Unsynced)) => self.write(node, Durability::Unsynced),
+                Ok(Some(RoundWait::Write(Durability::Synced))) => return self.wait_for_disk(node),
+                Ok(Some(RoundWait::Write(durability))) => self.write(node, durability),
+                Ok(Some(RoundWait::Writer(write))) if write.times().is_some() => Ok(()),
+                Ok(Some(RoundWait::Writer(write))) => return self.wait_for_writer(node, write),
                 Err(error) => Err(error),
             };
             if let Err(error) = written {
@@ -296,8 +317,19 @@ impl World {
         let World { truth, nodes, network, rng, queue, incarnations, story, oracles, pd, .. } =
             self;
         let Some(running) = &mut nodes[node as usize - 1].running else { return Ok(R::default()) };
-        let Running { ctx, round, polled, fsms, ended, applied, apply, router, scheduler, .. } =
-            running;
+        let Running {
+            ctx,
+            round,
+            polled,
+            fsms,
+            ended,
+            applied,
+            apply,
+            writer,
+            router,
+            scheduler,
+            ..
+        } = running;
         let mut store = Simulated {
             node,
             truth,
@@ -306,6 +338,7 @@ impl World {
             ended,
             applied,
             apply,
+            log_writes: &mut writer.queue,
             router,
             scheduler,
             mailbox_capacity: ctx.config.mailbox_capacity,
@@ -336,18 +369,27 @@ impl World {
     }
 
     fn wait_for_disk(&mut self, node: u64) {
-        let (now_ns, span) = (self.now_ns(), self.config.disk_ns.clone());
-        let (extra_ns, incarnation) = (self.node(node).disk_extra_ns, self.node(node).incarnation);
+        let (at_ns, incarnation) = (self.end_of_fsync_ns(node), self.node(node).incarnation);
+        self.queue.push(at_ns, Event::Persisted { node, incarnation });
+        self.block_on_disk(node);
+    }
+
+    fn wait_for_writer(&mut self, node: u64, write: PendingWrite) {
+        let Some(running) = &mut self.node_mut(node).running else { return };
+        running.writer.awaited = Some(write);
+        self.block_on_disk(node);
+    }
+
+    fn block_on_disk(&mut self, node: u64) {
         let Some(running) = &mut self.node_mut(node).running else { return };
         running.stage = PollStage::Persisting;
         running.held_since = Some(running.ctx.begin_work(Work::Disk));
-        let at_ns = now_ns + extra_ns + random_span(&mut self.rng, &span);
-        self.queue.push(at_ns, Event::Persisted { node, incarnation });
         self.observe(node);
     }
 
     fn end_round(&mut self, node: u64) {
         let Some(running) = &mut self.node_mut(node).running else { return };
+        let observed = running.regions_to_observe();
         let Running { fsms, router, polled, .. } = running;
         for (region, _) in polled.drain(..) {
             let unfinished = fsms.get(&region).is_some_and(|fsm| fsm.has_ready);
@@ -357,14 +399,12 @@ impl World {
         }
         running.ended.clear();
         running.stage = PollStage::Idle;
-        self.observe(node);
+        self.observe_regions(node, &observed);
         self.wake(node);
     }
 
     fn write(&mut self, node: u64, durability: Durability) -> Result<(), Error> {
-        let World { nodes, oracles, .. } = self;
-        let index = node as usize - 1;
-        let Some(running) = &mut nodes[index].running else { return Ok(()) };
+        let Some(running) = &mut self.node_mut(node).running else { return Ok(()) };
         let writes = &mut running.ctx.effects.writes;
         if writes.is_empty() {
             return Ok(());
@@ -372,11 +412,17 @@ impl World {
         running.ctx.engine.write(writes, durability)?;
         writes.clear();
         if durability == Durability::Synced {
-            for (region, applied) in &running.applied {
-                oracles.applied.synced(node, region.0, *applied);
-            }
+            self.note_synced(node);
         }
         Ok(())
+    }
+
+    /// Tells the oracle that an fsync has made all applied entries of a node durable.
+    pub(crate) fn note_synced(&mut self, node: u64) {
+        let Some(running) = &self.nodes[node as usize - 1].running else { return };
+        for (region, applied) in &running.applied {
+            self.oracles.applied.synced(node, region.0, *applied);
+        }
     }
 
     /// Stops a store after a fatal error, as `Poller::run` does.

@@ -26,6 +26,8 @@ pub(crate) enum Event {
     ReadersResume,
     /// The synced write of a node's round completes.
     Persisted { node: u64, incarnation: u32 },
+    /// The fsync of a node's log writer completes.
+    LogWritten { node: u64, incarnation: u32 },
     /// A node's apply worker takes its next task.
     Apply { node: u64, incarnation: u32 },
     /// A client starts its next operation.
@@ -47,6 +49,8 @@ pub(crate) enum Event {
         /// The new seed.
         seed: u64,
     },
+    /// A fault of a script reaches the end of its duration.
+    ScriptFaultEnds { number: u64 },
     /// The nemesis draws its next fault or burst.
     FaultsBegin,
     /// The nemesis injects a fault on a node.

@@ -10,6 +10,7 @@ use raftlens_core::internal::acknowledged_read;
 use raftlens_core::{Instant, Payload, PeerRole, RaftMessage, Region, RegionId};
 
 use crate::world::World;
+use crate::world::observe::select;
 use crate::world::requests::{AskRead, OpId, OpResult, RequestBody};
 
 /// The quorum that confirmed a read, by node.
@@ -158,7 +159,10 @@ impl World {
         }
 
         let Some(running) = &self.nodes[node as usize - 1].running else { return };
-        for (&region, fsm) in running.fsms.iter().filter(|(_, fsm)| fsm.peer.is_leader()) {
+        let regions = running.regions_to_observe();
+        for (&region, fsm) in
+            select(&running.fsms, &regions).filter(|(_, fsm)| fsm.peer.is_leader())
+        {
             let reads = fsm.peer.pending_reads.newest_first();
             for (id, read) in reads.take_while(|(_, read)| read.joined_at >= running.ctx.now) {
                 let read_quorum = read.command.request.header.read_quorum;

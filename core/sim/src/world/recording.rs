@@ -116,6 +116,7 @@ fn world_line(config: &SimConfig) -> String {
         ("clients", config.clients as u64, default.clients as u64),
         ("log-gc", config.core.raft_log_gc_entries, default.core.raft_log_gc_entries),
         ("log-max", config.core.raft_log_max_entries, default.core.raft_log_max_entries),
+        ("store-io-pool-size", config.core.store_io_pool_size as u64, 0),
     ] {
         if value != default {
             let _ = write!(line, " {name}={value}");

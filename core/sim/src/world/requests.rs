@@ -109,6 +109,8 @@ pub(crate) struct Request {
     pub(crate) batch: Option<(ThreadReadId, bool)>,
     /// Set for a read with retries, a read pool or a timestamp. `node` is then that of its last attempt.
     pub(crate) call: Option<Box<CallRequest>>,
+    /// The index of the load whose client waits for the response.
+    pub(crate) awaited_by: Option<usize>,
     /// The timeout; `None` for the store's default.
     pub(crate) deadline: Option<Duration>,
     /// The client's view of the region, from the time of the request or earlier.
@@ -141,6 +143,7 @@ impl Request {
             reader: None,
             batch: None,
             call: None,
+            awaited_by: None,
             deadline: None,
             as_known: None,
             old_version: None,
@@ -157,6 +160,12 @@ impl Request {
     /// The timestamp of a stale read, in nanoseconds of true time.
     pub(crate) fn read_ts(&self) -> Option<u64> {
         self.call.as_ref()?.record.read_ts
+    }
+
+    /// Whether it is a follower read, as asked for or because its leader is busy.
+    pub(crate) fn is_replica_read(&self) -> bool {
+        matches!(self.what, RequestBody::Read(AskRead::Replica))
+            || self.call.as_ref().is_some_and(|call| call.avoids_leader)
     }
 
     /// Makes a call begin with the request's own node and view of the region.
@@ -188,7 +197,7 @@ impl Request {
         let mut header = header(self.as_known.as_ref()?, self.node)?;
         if let RequestBody::Read(ask) = self.what {
             header.read_quorum = ask == AskRead::Quorum;
-            header.replica_read = matches!(ask, AskRead::Replica | AskRead::Index { .. });
+            header.replica_read = self.is_replica_read() || matches!(ask, AskRead::Index { .. });
         }
         Some(header)
     }
@@ -201,7 +210,7 @@ impl World {
         request.invoked_ns = self.now_ns();
         if request.as_known.is_none() {
             // Fix range and epoch together, so that a delayed request keeps its original view.
-            let known = self.regions.iter().find(|region| region.id == request.region);
+            let known = self.known_region(request.region);
             request.as_known = known.cloned();
         }
         let kind = match &request.what {
@@ -286,6 +295,7 @@ impl World {
                 change.changes.iter().filter(|change| change.kind() == PeerChangeKind::Remove);
             self.dismissed.extend(removed.map(|change| change.peer.id).collect::<Vec<_>>());
         }
+        self.note_resized(op);
         let request = self.request(op);
         let (node, region) = (request.node, RegionId(request.region));
         // Each operation is one trace, rooted at its client.

@@ -76,6 +76,10 @@ impl RunConfig {
             sim.core.consistency = Consistency::Tikv;
             sim.replica_reads = false;
         }
+
+        let needs_writer =
+            Rule::ALL.iter().any(|rule| rule.needs_log_writer() && !rules.holds(*rule));
+        sim.core.store_io_pool_size = usize::from(needs_writer);
         RunConfig { sim, ..RunConfig::default() }
     }
 }
@@ -184,7 +188,7 @@ impl World {
     }
 
     /// Starts the first elections instead of waiting for timeouts.
-    fn campaign_everywhere(&mut self) {
+    pub(crate) fn campaign_everywhere(&mut self) {
         let regions: Vec<u64> = self.regions.iter().map(|region| region.id).collect();
         for region in regions {
             let node = (region - 1) % self.config.voters + 1;

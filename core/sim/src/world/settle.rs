@@ -24,6 +24,7 @@ impl World {
     /// Ends all network and node faults and restarts crashed nodes. Held messages stay held.
     pub fn end_faults(&mut self) {
         self.stop_faults();
+        self.script_faults.clear();
         for node in 1..=self.nodes.len() as u64 {
             while self.node(node).paused_raft > 0 {
                 self.resume_raft(node);
@@ -156,8 +157,9 @@ impl World {
         }
         self.nodes.iter().find_map(|node| {
             let orphan = |region: &&RegionId| {
-                let known = regions.iter().find(|known| known.id == region.0);
-                known.is_none_or(|known| known.peer_on(raftlens_core::StoreId(node.id)).is_none())
+                self.pd.region(**region).is_none_or(|(known, _)| {
+                    known.peer_on(raftlens_core::StoreId(node.id)).is_none()
+                })
             };
             let fsms = &node.running.as_ref()?.fsms;
             // A hibernating peer checks its membership later.

@@ -8,11 +8,12 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use raftlens_core::{Clock, LeaseState, MessageKind, Payload, RaftMessage, RenewedBy};
+use raftlens_core::{Clock, LeaseState, MessageKind, Payload, RaftMessage, RegionId, RenewedBy};
 
 use crate::history::Op;
 use crate::world::World;
 use crate::world::network::MessageLine;
+use crate::world::observe::select;
 use crate::world::read_quorums::ReadRounds;
 use crate::world::requests::{AskRead, OpId, OpResult, Request, RequestBody};
 
@@ -282,7 +283,9 @@ impl World {
     pub fn keep_story(&mut self, span: Range<u64>) {
         self.story.span = Some(span);
         // Start with the current state.
-        (1..=self.nodes.len() as u64).for_each(|node| self.record_changes(node));
+        for node in 1..=self.nodes() {
+            self.record_changes(node, &self.regions_on(node));
+        }
     }
 
     /// The start of the story, in nanoseconds of true time.
@@ -320,7 +323,7 @@ impl World {
             RequestBody::Read(ask) => Asked::Read(*ask),
             RequestBody::Admin(admin) => Asked::Change(admin.as_str()),
             RequestBody::Transfer(to) => {
-                let region = self.regions.iter().find(|region| region.id == request.region);
+                let region = self.known_region(request.region);
                 let peer = region
                     .and_then(|region| region.peers.iter().find(|peer| peer.peer_id() == *to));
                 Asked::Transfer(peer.map_or(0, |peer| peer.store_id))
@@ -340,7 +343,7 @@ impl World {
     fn replica_state(&self, id: u64, region: u64) -> ReplicaState {
         let node = self.node(id);
         let now = node.clock.monotonic_raw_now();
-        let region = raftlens_core::RegionId(region);
+        let region = RegionId(region);
         let Some(running) = &node.running else { return ReplicaState::default() };
         let Some(fsm) = running.fsms.get(&region) else { return ReplicaState::default() };
         let peer = &fsm.peer;
@@ -392,7 +395,7 @@ impl World {
     }
 
     /// Records the changes in a node's leadership and leases since the last call.
-    pub(crate) fn record_changes(&mut self, id: u64) {
+    pub(crate) fn record_changes(&mut self, id: u64, regions: &[RegionId]) {
         let now_ns = self.now_ns();
         if !self.story.keeps(now_ns) {
             return;
@@ -401,7 +404,8 @@ impl World {
         let node = &nodes[id as usize - 1];
         let now = node.clock.monotonic_raw_now();
         let mut changes = Vec::new();
-        for (region, fsm) in node.running.iter().flat_map(|running| &running.fsms) {
+        for (region, fsm) in node.running.iter().flat_map(|running| select(&running.fsms, regions))
+        {
             let (peer, region) = (&fsm.peer, region.0);
             let before = story.reported.get(&(id, region)).copied().unwrap_or_default();
             let is_leader = peer.is_leader();

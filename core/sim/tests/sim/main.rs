@@ -1,11 +1,14 @@
 //! Simulator tests: runs are deterministic, and random search passes with all rules enabled and
 //! fails when one is broken.
 
+mod busy_threshold;
 mod calls;
 mod control;
 mod full_disk;
 mod hibernation;
+mod log_writer;
 mod mutants;
+mod operator_scripts;
 mod regions;
 mod rules;
 mod scenarios;
@@ -13,6 +16,7 @@ mod script_loads;
 mod scripts;
 mod seeds;
 mod settings;
+mod tikv_settings;
 
 use std::time::Duration;
 

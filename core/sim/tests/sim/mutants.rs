@@ -25,7 +25,8 @@ const REDUNDANT_SEEDS: u64 = 20;
 /// The rules that operator runs find sooner than runs with faults.
 const BY_OPERATORS: &[Rule] = &[Rule::M7, Rule::F2, Rule::F3];
 /// The rules that the search finds too rarely for a test.
-const BY_SCENARIO: &[Rule] = &[Rule::M6, Rule::M8, Rule::L19, Rule::L20, Rule::B6, Rule::P14];
+const BY_SCENARIO: &[Rule] =
+    &[Rule::M6, Rule::M8, Rule::L19, Rule::L20, Rule::B6, Rule::P14, Rule::W4, Rule::W5];
 
 /// The first violation of the run with faults and this seed.
 fn run_with_faults(seed: u64, rules: Rules) -> Option<Violation> {

@@ -183,7 +183,7 @@ fn errors_name_the_line_and_the_alternatives() {
         (
             "world\nrun 2h",
             expect![[
-                r#"line 2, `run 2h`: "2h" is not a duration, such as 25ms or 1.5s; the units are s, ms, us and ns"#
+                r#"line 2, `run 2h`: "2h" is not a duration, such as 25ms or 1.5s; the units are m, s, ms, us and ns"#
             ]],
         ),
         (
@@ -262,13 +262,13 @@ fn errors_name_the_line_and_the_alternatives() {
         (
             "world rules-off=L99",
             expect![[
-                r#"line 1, `world rules-off=L99`: there is no rule "L99" that can be disabled; choose one of L1, L2, L4, L5a, L5b, L6, L7, L8, L12, L13, L14, L15, L16, T1, T2, T3a, T4, T5, T6, T9, T11, T12, T16, B1, B2, B5, S2a, S2b, S3, P4, P5, P13, L10, L11, P3, S1, S4, T15, S5, M1, M2, M3, M4, M6, M7, M8, F1, F2, F3, F4, P2, R1, R2, R3, X1, T17, L18, L19, L20, M9, M10, B6, P14"#
+                r#"line 1, `world rules-off=L99`: there is no rule "L99" that can be disabled; choose one of L1, L2, L4, L5a, L5b, L6, L7, L8, L12, L13, L14, L15, L16, T1, T2, T3a, T4, T5, T6, T9, T11, T12, T16, B1, B2, B5, S2a, S2b, S3, P4, P5, P13, L10, L11, P3, S1, S4, T15, S5, M1, M2, M3, M4, M6, M7, M8, F1, F2, F3, F4, P2, R1, R2, R3, X1, T17, L18, L19, L20, M9, M10, B6, P14, W1, W2, W3, W4, W5"#
             ]],
         ),
         (
             "world colour=red",
             expect![[
-                r#"line 1, `world colour=red`: unknown option "colour"; expected seed, voters, learners, spares, clients, log-gc, log-max, split, consistency, hibernate, lease, tick, drift, heartbeat, election, renew-by-tick, renew-advance, retry, log-gap, deadline, rules-off, pool, queue, backoff or advance-ts"#
+                r#"line 1, `world colour=red`: unknown option "colour"; expected seed, voters, learners, spares, clients, log-gc, log-max, split, consistency, hibernate, lease, tick, drift, heartbeat, election, renew-by-tick, renew-advance, retry, log-gap, deadline, rules-off, pool, queue, backoff, advance-ts, store-io-pool-size, raft-bcast-commit, busy-threshold, config, regions, zones, zone-latency or zone-jitter"#
             ]],
         ),
         (

@@ -33,6 +33,22 @@ const FRESH_OPERATORS: u64 = 3000;
 /// The time limit for shrinking a failing script.
 const SHRINK_MAX: Duration = Duration::from_secs(45);
 
+/// Whether the Raft threads wait for their writes of the log.
+#[derive(Clone, Copy, Debug)]
+enum LogWrites {
+    Synchronous,
+    Asynchronous,
+}
+
+impl LogWrites {
+    fn pool_size(self) -> usize {
+        match self {
+            LogWrites::Synchronous => 0,
+            LogWrites::Asynchronous => 1,
+        }
+    }
+}
+
 fn first_few(seeds: Range<u64>) -> Range<u64> {
     seeds.start..seeds.start + (seeds.end - seeds.start) / 30
 }
@@ -98,30 +114,38 @@ fn search<Run: Send>(
 }
 
 /// A steered search depends on the order in which its threads finish, so its runs are not fixed.
-fn search_with_faults(seeds: Range<u64>, is_steered: bool) {
+fn search_with_faults(seeds: Range<u64>, writes: LogWrites, is_steered: bool) {
+    let varied = |seed| {
+        let mut config = RunConfig::varied(seed, Rules::ALL_ON);
+        config.sim.core.store_io_pool_size = writes.pool_size();
+        config
+    };
     let steering = Mutex::new(Steering::default());
     let run = |seed| {
         let steering = || steering.lock().unwrap_or_else(PoisonError::into_inner);
         let path =
             if is_steered { steering().next(seed) } else { RunPath { seed, turns: Vec::new() } };
-        let report =
-            run_path(&path, &RunConfig::varied(path.seed, Rules::ALL_ON)).expect("a world");
+        let report = run_path(&path, &varied(path.seed)).expect("a world");
         steering().learn(&path, &report);
         let violation = format!("{path:?}: {}", report.violations.first()?);
         Some((path, violation))
     };
     let script = |_, path: &RunPath| {
-        let config = RunConfig::varied(path.seed, Rules::ALL_ON);
+        let config = varied(path.seed);
         let mut world = prepare_path(path, &config).expect("a world");
         world.record_script();
         run_in(&mut world, &config);
         minimal_script(&world)
     };
-    search("clients and faults", seeds, run, script);
+    search(&format!("clients and faults, {writes:?} writes"), seeds, run, script);
 }
 
-fn search_with_operators(seeds: Range<u64>) {
-    let new = |seed| World::new(operators_config(seed, Rules::ALL_ON)).expect("a world");
+fn search_with_operators(seeds: Range<u64>, writes: LogWrites) {
+    let new = |seed| {
+        let mut config = operators_config(seed, Rules::ALL_ON);
+        config.core.store_io_pool_size = writes.pool_size();
+        World::new(config).expect("a world")
+    };
     let run = |seed| {
         let report = operate_in(&mut new(seed));
         report.violations.first().map(|violation| ((), violation.to_string()))
@@ -132,40 +156,75 @@ fn search_with_operators(seeds: Range<u64>) {
         operate_in(&mut world);
         minimal_script(&world)
     };
-    search("operators", seeds, run, script);
+    search(&format!("operators, {writes:?} writes"), seeds, run, script);
 }
 
 #[test]
 fn fixed_seeds_have_no_violation() {
-    search_with_faults(first_few(FIXED_SEEDS), false);
+    search_with_faults(first_few(FIXED_SEEDS), LogWrites::Synchronous, false);
 }
 
 #[test]
 #[ignore = "long: the whole sweep"]
 fn fixed_seeds_have_no_violation_long_test() {
-    search_with_faults(FIXED_SEEDS, false);
+    search_with_faults(FIXED_SEEDS, LogWrites::Synchronous, false);
 }
 
 #[test]
 #[ignore = "medium: slow without optimization"]
 fn fixed_operator_runs_converge_medium_test() {
-    search_with_operators(first_few(FIXED_OPERATORS));
+    search_with_operators(first_few(FIXED_OPERATORS), LogWrites::Synchronous);
 }
 
 #[test]
 #[ignore = "long: the whole sweep"]
 fn fixed_operator_runs_converge_long_test() {
-    search_with_operators(FIXED_OPERATORS);
+    search_with_operators(FIXED_OPERATORS, LogWrites::Synchronous);
 }
 
 #[test]
 #[ignore = "differs for every commit: `make soak` runs it"]
 fn fresh_seeds_have_no_violation() {
-    search_with_faults(fresh_seeds("FRESH_SEEDS", FRESH_SEEDS), true);
+    search_with_faults(fresh_seeds("FRESH_SEEDS", FRESH_SEEDS), LogWrites::Synchronous, true);
 }
 
 #[test]
 #[ignore = "differs for every commit: `make soak` runs it"]
 fn fresh_operator_runs_converge() {
-    search_with_operators(fresh_seeds("FRESH_OPERATORS", FRESH_OPERATORS));
+    search_with_operators(fresh_seeds("FRESH_OPERATORS", FRESH_OPERATORS), LogWrites::Synchronous);
+}
+
+#[test]
+fn with_a_writer_fixed_seeds_have_no_violation() {
+    search_with_faults(first_few(FIXED_SEEDS), LogWrites::Asynchronous, false);
+}
+
+#[test]
+#[ignore = "long: the whole sweep"]
+fn with_a_writer_fixed_seeds_have_no_violation_long_test() {
+    search_with_faults(FIXED_SEEDS, LogWrites::Asynchronous, false);
+}
+
+#[test]
+#[ignore = "medium: slow without optimization"]
+fn with_a_writer_fixed_operator_runs_converge_medium_test() {
+    search_with_operators(first_few(FIXED_OPERATORS), LogWrites::Asynchronous);
+}
+
+#[test]
+#[ignore = "long: the whole sweep"]
+fn with_a_writer_fixed_operator_runs_converge_long_test() {
+    search_with_operators(FIXED_OPERATORS, LogWrites::Asynchronous);
+}
+
+#[test]
+#[ignore = "differs for every commit: `make soak` runs it"]
+fn with_a_writer_fresh_seeds_have_no_violation() {
+    search_with_faults(fresh_seeds("FRESH_SEEDS", FRESH_SEEDS), LogWrites::Asynchronous, true);
+}
+
+#[test]
+#[ignore = "differs for every commit: `make soak` runs it"]
+fn with_a_writer_fresh_operator_runs_converge() {
+    search_with_operators(fresh_seeds("FRESH_OPERATORS", FRESH_OPERATORS), LogWrites::Asynchronous);
 }

@@ -34,6 +34,8 @@ pub(crate) fn apply_reads_span<E: Engine>(
         wait.apply_ns = tracing::field::Empty,
         wait.install_ns = tracing::field::Empty,
         wait.apply_disk_ns = tracing::field::Empty,
+        wait.writer_ns = tracing::field::Empty,
+        wait.fsync_ns = tracing::field::Empty,
         quorum.completed_by = tracing::field::Empty,
         quorum.voters = tracing::field::Empty,
         quorum.missing = tracing::field::Empty,

@@ -73,6 +73,8 @@ impl<E: Engine> Peer<E> {
                 read.index = read.index as i64,
                 wait.apply_ns = tracing::field::Empty,
                 wait.apply_disk_ns = tracing::field::Empty,
+                wait.writer_ns = tracing::field::Empty,
+                wait.fsync_ns = tracing::field::Empty,
             );
             ctx.tracer.follow(&span, read.command.trace, HandOver::Apply);
             let _entered = span.enter();
@@ -84,6 +86,7 @@ impl<E: Engine> Peer<E> {
             response.waits.mailbox = read.mailbox_wait;
             response.waits.apply = apply;
             record_apply(&span, ctx, apply);
+            self.log_writes.wait_of(read.index, read.since).record(&span);
             response.trace = ctx.tracer.context_of(&span);
             callback.invoke_read(&mut response.into());
         }

@@ -89,6 +89,9 @@ impl<E: Engine> Peer<E> {
             quorum.record(&span);
         }
         record_apply(&span, ctx, apply);
+        self.log_writes
+            .wait_of(confirmed.index.max(read.joined_at_index), now - apply)
+            .record(&span);
         if let Some(install) = self.snapshots.install_since(now - apply) {
             span.record("wait.install_ns", install.as_nanos() as i64);
         }

@@ -67,6 +67,11 @@ impl<E: Engine> Peer<E> {
         state.is_tombstone || target_state.is_some_and(may_merge)
     }
 
+    /// Whether this peer waits to be replaced by the snapshot of its merge target.
+    pub(crate) fn is_frozen(&self) -> bool {
+        self.merging.frozen_for.is_some()
+    }
+
     fn acknowledge_freeze(&self, ctx: &mut PollContext<E>) {
         if let Some((target, request)) = self.merging.frozen_for {
             let source = self.region_id();
@@ -97,7 +102,10 @@ impl<E: Engine> Peer<E> {
                 let region = self.region_id();
                 command.callback.fail(Error::RegionMerging { region, target }, self.term());
             }
-            PeerMsg::Casual(_) | PeerMsg::RaftMessage(_) | PeerMsg::ApplyRes(_) => {}
+            PeerMsg::Casual(_)
+            | PeerMsg::RaftMessage(_)
+            | PeerMsg::ApplyRes(_)
+            | PeerMsg::Persisted => {}
         }
         None
     }

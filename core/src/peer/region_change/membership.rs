@@ -220,6 +220,7 @@ impl<E: Engine> Peer<E> {
         let work = ApplyWork::Destroy(DestroyTask { end, removed_in, committed, range });
         ctx.effects.apply.push(ApplyTask { region_id, peer_id, work, rules: ctx.rules });
         ctx.effects.destroyed.push(region);
+        ctx.await_writes();
     }
 
     /// Ends the lease and the read delegate before the data is deleted. A local reader would otherwise find an

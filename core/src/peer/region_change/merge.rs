@@ -303,6 +303,7 @@ impl<E: Engine> Peer<E> {
             (crate::engine::keys::raft_state(region), crate::engine::keys::raft_end(region));
         ctx.effects.writes.delete_range(crate::engine::Family::Raft, from, to);
         ctx.effects.destroyed.push(region);
+        ctx.await_writes();
     }
 }
 

@@ -164,6 +164,7 @@ impl<E: Engine> Peer<E> {
             // after the split, the log alone may suffice.
             return self.refuse_snapshot(ctx, from);
         }
+        ctx.await_writes();
         let started = Incoming::begin(&ctx.engine, meta, from, message, &mut ctx.effects.writes);
         match started {
             Ok(incoming) => {
@@ -315,6 +316,7 @@ impl<E: Engine> Peer<E> {
 
     /// Handles a received chunk.
     pub(crate) fn on_snapshot_piece(&mut self, ctx: &mut PollContext<E>, piece: SnapshotPiece) {
+        ctx.await_writes();
         let number = piece.number;
         let taken = match &mut self.snapshots.incoming {
             None => Err(PieceFault::OtherSnapshot { number }),
@@ -370,6 +372,7 @@ impl<E: Engine> Peer<E> {
         let store = self.raft_group.mut_store();
         store.begin_install(&meta, index, term, &mut ctx.effects.writes);
         ctx.effects.must_sync = true;
+        ctx.await_writes();
         // The snapshot covers the held entries.
         self.merging = Merging::new(meta.merging, meta.taken);
         self.set_needs_snapshot(ctx, false);

@@ -27,6 +27,7 @@ use crate::ids::{ReadIdGen, StoreId};
 use crate::lease::state::LeaseState;
 use crate::local_reader::delegate::StoreMeta;
 use crate::peer::context::Effects;
+use crate::peer::round::Written;
 use crate::region::RegionEpoch;
 use crate::request::callback::{Callback, ReadMode, ReadResponse, ReadValue, WriteResponse};
 use crate::request::{Body, Mutation, RaftCmdRequest, ReadCommand, RequestHeader};
@@ -238,7 +239,7 @@ impl Group {
                 return;
             }
             let node = self.node(id);
-            PeerFsmDelegate { fsm: &mut node.fsm, ctx: &mut node.ctx }.post_persist();
+            PeerFsmDelegate { fsm: &mut node.fsm, ctx: &mut node.ctx }.post_write(&Written::Done);
             self.flush(id);
         }
     }

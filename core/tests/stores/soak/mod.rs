@@ -17,7 +17,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use journal::Journal;
-use raftlens_core::{Client, Cluster, ClusterConfig, Config, Error, ReadFrom};
+use raftlens_core::{Client, Cluster, ClusterConfig, Config, Error, ReadFrom, StoreId};
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
 
@@ -26,8 +26,13 @@ const FOLDER: &str = "RAFTLENS_SOAK_CHILD";
 /// Marks the last child, which is not killed and exits once every peer has served a read.
 const IS_LAST: &str = "RAFTLENS_SOAK_LAST";
 
+/// Gives the stores of the child a log writer.
+const HAS_WRITER: &str = "RAFTLENS_SOAK_WRITER";
+
 const STORES: u64 = 4;
 const WRITERS: u64 = 4;
+/// Well above the time of a write on the other stores.
+const SLOW_FSYNC: Duration = Duration::from_millis(20);
 /// Timeout for the cluster to recover.
 const PATIENCE: Duration = Duration::from_secs(90);
 
@@ -52,10 +57,13 @@ impl Drop for Stores {
 }
 
 /// Spawns this test binary as the child that runs the stores.
-fn start(folder: &Path, is_last: bool) -> Stores {
+fn start(folder: &Path, is_last: bool, has_writer: bool) -> Stores {
     let mut command = Command::new(std::env::current_exe().expect("this program"));
     command.args(["--exact", "soak::stores_until_they_are_killed", "--ignored", "--nocapture"]);
     command.env(FOLDER, folder).stdout(Stdio::null());
+    if has_writer {
+        command.env(HAS_WRITER, "1");
+    }
     if is_last {
         command.env(IS_LAST, "1");
     }
@@ -76,14 +84,26 @@ fn wait_until(stores: &mut Stores, span: Duration, condition: impl Fn() -> bool)
 #[test]
 #[ignore = "long: runs real stores for seconds"]
 fn stores_that_are_killed_at_random_moments_keep_what_was_acknowledged_long_test() {
+    kill_repeatedly(false);
+}
+
+#[test]
+#[ignore = "long: runs real stores for seconds"]
+fn stores_with_a_log_writer_that_are_killed_at_random_keep_what_was_acknowledged_long_test() {
+    kill_repeatedly(true);
+}
+
+fn kill_repeatedly(has_writer: bool) {
     let temporary = tempfile::tempdir().expect("a folder");
     let kept = std::env::var_os("RAFTLENS_SOAK_FOLDER").map(PathBuf::from);
     let folder = kept.unwrap_or_else(|| temporary.path().to_owned());
+    let folder = folder.join(if has_writer { "asynchronous" } else { "synchronous" });
+    std::fs::create_dir_all(&folder).expect("a folder");
     let (began, mut rng) = (Instant::now(), random_generator());
     let mut kills = 0;
     while began.elapsed() < Duration::from_secs(seconds()) {
         let before = Journal::read(&folder).starts;
-        let mut stores = start(&folder, false);
+        let mut stores = start(&folder, false, has_writer);
         // One child in four is killed before it has recovered.
         if !rng.random_ratio(1, 4) {
             let is_whole = || Journal::read(&folder).starts > before;
@@ -94,7 +114,7 @@ fn stores_that_are_killed_at_random_moments_keep_what_was_acknowledged_long_test
         drop(stores);
         kills += 1;
     }
-    let ended = start(&folder, true).0.wait().expect("its end");
+    let ended = start(&folder, true, has_writer).0.wait().expect("its end");
     let journal = Journal::read(&folder);
     println!(
         "{kills} kills, {} writes acknowledged, {} changes of regions made",
@@ -110,6 +130,7 @@ fn config(folder: &Path) -> ClusterConfig {
         // Makes snapshots frequent.
         raft_log_gc_entries: 20,
         raft_log_max_entries: 60,
+        store_io_pool_size: usize::from(std::env::var_os(HAS_WRITER).is_some()),
         ..Config::fast()
     };
     ClusterConfig { stores: STORES, config, ..ClusterConfig::new(folder, vec![b"m".to_vec()]) }
@@ -131,6 +152,11 @@ async fn stores_until_they_are_killed() {
     if std::env::var_os(IS_LAST).is_some() {
         operator::expect_every_replica(&cluster, PATIENCE).await;
         return cluster.stop().await;
+    }
+
+    // With a slow disk, a kill finds writes in the queue of the log writer.
+    if std::env::var_os(HAS_WRITER).is_some() {
+        cluster.slow_disk(StoreId(random_generator().random_range(1..=STORES)), SLOW_FSYNC);
     }
     for writer in 0..WRITERS {
         tokio::spawn(write(cluster.client(), journal.clone(), writer));

@@ -21,6 +21,8 @@ pub fn wait_label(state: WaitState) -> &'static str {
         WaitState::Answer => "serve read",
         WaitState::Wake => "caller wakeup",
         WaitState::Queue => "queue wait",
+        WaitState::WriterQueue => "log writer queue",
+        WaitState::WriterFsync => "log writer fsync",
         WaitState::RaftLog => "Raft log append",
         WaitState::Applying => "apply",
         WaitState::Lock => "lock wait",

@@ -63,6 +63,10 @@ keys! {
     MessageKeptDisk = "message.kept_disk_ns",
     /// The part of that delay spent serving regions; nanoseconds.
     MessageKeptPoller = "message.kept_poller_ns",
+    /// The part of the disk wait spent queued for the log writer; nanoseconds.
+    MessageKeptWriter = "message.kept_writer_ns",
+    /// The part of the disk wait spent in the fsync of the log writer; nanoseconds.
+    MessageKeptFsync = "message.kept_fsync_ns",
     /// Mailbox wait; nanoseconds.
     Mailbox = "wait.mailbox_ns",
     /// The part of the mailbox wait in which the Raft thread waited for the disk; nanoseconds.
@@ -75,6 +79,10 @@ keys! {
     Apply = "wait.apply_ns",
     /// The part of the apply wait in which the Raft thread waited for the disk; nanoseconds.
     ApplyDisk = "wait.apply_disk_ns",
+    /// Time that an entry was queued for the log writer; nanoseconds.
+    Writer = "wait.writer_ns",
+    /// Time of the fsync of the log writer that made it durable; nanoseconds.
+    Fsync = "wait.fsync_ns",
     /// Quorum wait; nanoseconds.
     Quorum = "wait.quorum_ns",
     /// Wait for a Raft snapshot to be installed; nanoseconds.

@@ -1,9 +1,11 @@
 //! The spans in which a Raft store records its own state; `docs/spans.md` has the convention.
 
-use crate::Span;
+use crate::{Span, Value};
 
 /// The attribute that marks such a span: how long the state had lasted when the span started.
 pub const ELAPSED: &str = "raft.elapsed_ns";
+/// The attribute that is true on a `raft.persist` during which the Raft threads went on.
+const ASYNC_IO: &str = "raft.async_io";
 /// The attribute that a span has if it has any of the [`ThreadTimes`].
 pub const THREAD_CPU: &str = "thread.cpu_ns";
 
@@ -12,6 +14,8 @@ pub const THREAD_CPU: &str = "thread.cpu_ns";
 pub enum FactKind {
     /// `raft.persist`: a slow fsync.
     Persist,
+    /// `raft.persist` with `raft.async_io`: a slow fsync on a thread of its own.
+    AsyncPersist,
     /// `raft.poll`: one region occupies a Raft thread.
     Poll,
     /// `raft.stall`: the Raft threads do not run.
@@ -120,6 +124,9 @@ impl StoreFact {
     /// Reads a span; `None` if it is no such span.
     pub fn of(span: &Span) -> Option<StoreFact> {
         let kind = match span.name.strip_prefix("raft.")? {
+            "persist" if span.attribute(ASYNC_IO) == Some(&Value::Bool(true)) => {
+                FactKind::AsyncPersist
+            }
             "persist" => FactKind::Persist,
             "poll" => FactKind::Poll,
             "stall" => FactKind::Stall,

@@ -58,6 +58,8 @@ fn of_wait(state: WaitState) -> &'static str {
         Mailbox => "The request waits for the Raft thread.",
         PollBatch => "The Raft thread handles earlier messages of the same batch.",
         Propose => of_stage(StageRole::Propose),
+        WriterQueue => "A write of the log that the request needs waits behind an earlier one.",
+        WriterFsync => "The log writer writes and syncs entries that the request needs.",
         RaftLog => "The leader writes the entry to its log.",
         NoAnswer => "The request waits for a ReadIndex that was lost or has failed.",
         Backoff => "The client waits, and then tries again.",

@@ -46,7 +46,7 @@ type Place = (Stop, Track, &'static str);
 /// All stops but the calls. What only some reads pass is on the side track. The waits before the local reader, and a
 /// few others, occur only in logs and in writes.
 #[rustfmt::skip]
-const FIXED_STOPS: [Place; 40] = [
+const FIXED_STOPS: [Place; 42] = [
     (Request, Track::Main, CALLER),
     (Wait(Admission), Track::Main, CALLER),
     (Wait(Planning), Track::Main, CALLER),
@@ -67,6 +67,8 @@ const FIXED_STOPS: [Place; 40] = [
     (Stage(StageRole::ReadLocal), Track::Side, RAFT),
     (Stage(StageRole::ReadIndex), Track::Main, RAFT),
     (Stage(StageRole::Attempt), Track::Main, RAFT),
+    (Wait(WriterQueue), Track::Side, ""),
+    (Wait(WriterFsync), Track::Side, ""),
     (Wait(RaftLog), Track::Main, RAFT),
     (Wait(NoAnswer), Track::Side, RAFT),
     (Wait(Backoff), Track::Side, ""),

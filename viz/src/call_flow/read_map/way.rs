@@ -26,6 +26,7 @@ const ROUND_TRIP: [WaitState; 3] = [AskLeader, HopMailbox, LeaderAnswer];
 const STORE_DOWN: &str = "stopped";
 /// The `error.type` of a read that a read pool has refused.
 const READ_POOL_FULL: &str = "read_pool_full";
+const READ_POOL_BUSY: &str = "read_pool_busy";
 /// The `error.type` of a request that timed out.
 const TIMEOUT: &str = "deadline_exceeded";
 /// The attribute of a request for a read index, after which the store reads nothing.
@@ -213,7 +214,7 @@ impl<'a> Way<'a> {
         };
 
         match error {
-            Some(READ_POOL_FULL) => false,
+            Some(READ_POOL_FULL | READ_POOL_BUSY) => false,
             Some(STORE_DOWN) => !self.stages.is_empty(),
             Some(TIMEOUT) if read.facts.has_read_pool() => !self.stages.is_empty(),
             _ => true,

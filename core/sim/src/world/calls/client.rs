@@ -12,13 +12,14 @@ use raftlens_core::{Error, Region};
 use super::CallEvent;
 use super::attempt::{Phase, Served};
 use super::backoff::{BackoffKind, Backoffer};
+use super::busy_threshold::BusyThreshold;
 use super::spans::CallSpans;
 use crate::clock::whole_ns;
 use crate::world::World;
-use crate::world::requests::{AskRead, OpId, OpResult, RequestBody};
+use crate::world::requests::{OpId, OpResult};
 
-/// The round trip from a client to any node but that of its first attempt, in nanoseconds: a usual one
-/// between two availability zones.
+/// The round trip from a client to any node but that of its first attempt, in nanoseconds, in a world
+/// without zones: a usual one between two of them.
 const REMOTE_ROUND_TRIP_NS: u64 = 2_000_000;
 
 /// An entry of the client's region cache.
@@ -42,6 +43,8 @@ pub(super) struct Call {
     /// The nodes that it found down. The client skips them until they are up.
     unreachable: BTreeSet<u64>,
     backoffer: Backoffer,
+    /// Set while a busy store refuses its attempts.
+    pub(super) busy_threshold: Option<BusyThreshold>,
 }
 
 /// Where the next attempt goes.
@@ -74,6 +77,7 @@ impl World {
             }
         }
 
+        let busy_threshold = self.start_with_threshold(op);
         self.note_request(op);
         let call = Call {
             spans: CallSpans::start(op, self.request(op)),
@@ -83,6 +87,7 @@ impl World {
             tried: BTreeSet::new(),
             unreachable: BTreeSet::new(),
             backoffer: Backoffer::default(),
+            busy_threshold,
         };
         self.calls.open.insert(op, call);
         self.arrive(op);
@@ -138,10 +143,26 @@ impl World {
         if node != home {
             let there_ns = self.network.edge(home, node).extra_ns;
             let back_ns = self.network.edge(node, home).extra_ns;
-            round_trip_ns = REMOTE_ROUND_TRIP_NS.saturating_add(there_ns).saturating_add(back_ns);
+            round_trip_ns = self
+                .usual_round_trip_ns(home, node)
+                .saturating_add(there_ns)
+                .saturating_add(back_ns);
         }
         self.calls.open.insert(op, call);
         self.schedule_call(round_trip_ns, CallEvent::Arrive { op });
+    }
+
+    /// Draws the round trip from a client beside `home` to another node, in nanoseconds.
+    fn usual_round_trip_ns(&mut self, home: u64, node: u64) -> u64 {
+        let zones = self.config.zones;
+        if zones.count == 1 {
+            return REMOTE_ROUND_TRIP_NS;
+        }
+
+        let within_zone_ns = self.config.latency_ns.start;
+        let mut one_way_ns =
+            || zones.transit_ns(home, node, &mut self.calls.rng).unwrap_or(within_zone_ns);
+        one_way_ns() + one_way_ns()
     }
 
     fn succeed(&mut self, op: OpId, call: Call, served: Served) {
@@ -178,6 +199,14 @@ impl World {
         }
 
         let (mut target, mut backoff) = reaction(error)?;
+        let is_busy = matches!(error, Error::ServerIsBusy { reason: reason::READ_POOL_BUSY, .. });
+        if call.busy_threshold.is_some() && (is_busy || self.is_replica_read(op)) {
+            let backoff = self.avoid_busy_store(op, call);
+            return Some((Target::Node(self.request(op).node), backoff));
+        }
+
+        // The leader is in doubt, and the client first finds that again.
+        call.busy_threshold = None;
         if matches!(error, Error::Stopped(_)) {
             call.unreachable.insert(node);
         }
@@ -224,7 +253,7 @@ impl World {
     }
 
     pub(super) fn is_replica_read(&self, op: OpId) -> bool {
-        matches!(self.request(op).what, RequestBody::Read(AskRead::Replica))
+        self.request(op).is_replica_read()
     }
 
     fn may_try(&self, call: &Call, node: u64) -> bool {

@@ -13,6 +13,7 @@
 
 mod attempt;
 mod backoff;
+mod busy_threshold;
 mod client;
 mod read_pool;
 mod safe_ts;
@@ -25,6 +26,7 @@ use std::time::Duration;
 use rand::SeedableRng;
 use rand::rngs::SmallRng;
 
+use self::busy_threshold::BusyUntil;
 use self::client::{Call, Route};
 use self::safe_ts::Update;
 use self::versions::CallVersions;
@@ -44,12 +46,19 @@ pub(crate) struct CallConfig {
     pub(crate) has_backoff: bool,
     /// The interval at which a leader advances the safe-ts of its peers.
     pub(crate) advance_ts: Duration,
+    /// The estimated wait in a read pool above which a read goes to a follower; zero for never.
+    pub(crate) busy_threshold: Duration,
 }
 
 impl Default for CallConfig {
     fn default() -> Self {
         // The safe-ts advances as often as a script's leader sends heartbeats.
-        CallConfig { pool: None, has_backoff: false, advance_ts: Duration::from_millis(20) }
+        CallConfig {
+            pool: None,
+            has_backoff: false,
+            advance_ts: Duration::from_millis(20),
+            busy_threshold: Duration::ZERO,
+        }
     }
 }
 
@@ -82,6 +91,8 @@ pub(crate) struct CallRequest {
     pub(crate) options: ReadOptions,
     /// Whether it goes to the leader that the client has cached.
     pub(crate) is_for_leader: bool,
+    /// Whether its current attempt is a follower read, because that leader is busy.
+    pub(crate) avoids_leader: bool,
     pub(crate) record: CallRecord,
 }
 
@@ -109,6 +120,7 @@ pub(crate) struct Calls {
     open: BTreeMap<OpId, Call>,
     /// The client's region cache.
     routes: Vec<Route>,
+    busy_until: BusyUntil,
     /// The former values of each key; `None` in a world without stale reads.
     pub(crate) versions: Option<CallVersions>,
     /// Draws the jitter of backoffs, and the loss of safe-ts updates.
@@ -121,6 +133,7 @@ impl Calls {
             config: CallConfig::default(),
             open: BTreeMap::new(),
             routes: Vec::new(),
+            busy_until: BusyUntil::new(),
             versions: None,
             rng: SmallRng::seed_from_u64(!seed),
         }
@@ -135,8 +148,14 @@ impl Calls {
         let is_call = self.config.pool.is_some()
             || self.config.has_backoff
             || options != ReadOptions::default();
-        is_call
-            .then(|| Box::new(CallRequest { options, is_for_leader, record: Default::default() }))
+        is_call.then(|| {
+            Box::new(CallRequest {
+                options,
+                is_for_leader,
+                avoids_leader: false,
+                record: Default::default(),
+            })
+        })
     }
 }
 

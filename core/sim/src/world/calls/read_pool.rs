@@ -8,6 +8,7 @@ use raftlens_core::internal::reason;
 use raftlens_core::{Error, ReadResponse, ReadWaits, RegionId};
 
 use super::attempt::Phase;
+use super::busy_threshold::TaskTime;
 use super::client::Call;
 use super::{CallEvent, spans};
 use crate::clock::whole_ns;
@@ -74,11 +75,18 @@ pub(crate) struct ReadPool {
     busy: Vec<(ReadPoolWork, u64)>,
     /// The whole length of all tasks that have begun.
     begun: BusyTimes,
+    task_time: TaskTime,
 }
 
 impl ReadPool {
     pub(super) fn is_idle(&self) -> bool {
         self.queue.is_empty() && self.busy.is_empty()
+    }
+
+    /// Returns the average time of a task, times the whole number of tasks for each thread, in nanoseconds.
+    pub(super) fn estimated_wait_ns(&mut self, size: PoolSize, now_ns: u64) -> u64 {
+        let per_thread = (self.queue.len() + self.busy.len()) / size.threads;
+        self.task_time.average_ns(now_ns).saturating_mul(per_thread as u64)
     }
 
     fn busy_times(&self, now_ns: u64) -> BusyTimes {
@@ -109,11 +117,13 @@ pub(super) struct QueueWait {
 }
 
 impl World {
-    /// Queues the task of an attempt. A full queue refuses it, unless it has its snapshot already.
+    /// Queues the task of an attempt. A full or busy pool refuses it, unless it has its snapshot already.
     pub(super) fn enqueue(&mut self, op: OpId, response: Option<Box<ReadResponse<DiskSnapshot>>>) {
         let (node, region) = (self.request(op).node, RegionId(self.request(op).region));
         let (size, now_ns) = (self.calls.config.pool, self.now_ns());
         let is_paused = self.node(node).paused_reader > 0;
+        let may_refuse = response.is_none() && !is_paused;
+        let is_busy = may_refuse && self.exceeds_busy_threshold(op);
         let Some(running) = &mut self.nodes[node as usize - 1].running else { return };
         let Some(call) = self.calls.open.get_mut(&op) else { return };
 
@@ -123,10 +133,10 @@ impl World {
             let busy = pool.busy.iter().filter(|(_, until_ns)| *until_ns > now_ns).count();
             pool.queue.len() >= size.queue && busy >= size.threads
         });
-        if is_full && response.is_none() && !is_paused {
+        if is_busy || is_full && may_refuse {
             let longest = pool.busy.iter().max_by_key(|(_, until_ns)| *until_ns);
             spans::end_read_pool(span, longest.map(|(work, _)| *work));
-            let reason = reason::READ_POOL_FULL;
+            let reason = if is_busy { reason::READ_POOL_BUSY } else { reason::READ_POOL_FULL };
             return self.end_attempt(op, Err(Error::ServerIsBusy { region, reason }));
         }
 
@@ -147,7 +157,13 @@ impl World {
             let response = self.leave_queue(op, &mut call);
             self.calls.open.insert(op, call);
 
-            let Some((work, until_ns)) = self.run_task(op, response) else {
+            let (task, now_ns) = (self.run_task(op, response), self.now_ns());
+            if let Some(running) = &mut self.node_mut(node).running {
+                let length_ns = task.map_or(0, |(_, until_ns)| until_ns - now_ns);
+                running.read_pool.task_time.add(length_ns, now_ns);
+            }
+
+            let Some((work, until_ns)) = task else {
                 self.end_task(node, op);
                 continue;
             };

@@ -107,8 +107,7 @@ impl World {
 
     pub(super) fn advance_safe_ts(&mut self) {
         for node in 1..=self.nodes() {
-            let running = self.node(node).running.iter();
-            for region in Vec::from_iter(running.flat_map(|store| store.fsms.keys().copied())) {
+            for region in self.regions_on(node) {
                 self.advance_region(node, region);
             }
         }
@@ -147,7 +146,9 @@ impl World {
         }
         for to in receivers {
             let extra_ns = self.network.edge(node, to).extra_ns;
-            let transit_ns = self.config.latency_ns.start.saturating_add(extra_ns);
+            let between_zones_ns = self.config.zones.transit_ns(node, to, &mut self.calls.rng);
+            let transit_ns =
+                between_zones_ns.unwrap_or(self.config.latency_ns.start).saturating_add(extra_ns);
             let incarnation = self.node(to).incarnation;
             let event = CallEvent::SafeTs { node: to, incarnation, region: region.0, update };
             self.schedule_call(if to == node { 0 } else { transit_ns }, event);
@@ -187,7 +188,9 @@ impl World {
         read_ts: u64,
         attempt: &tracing::Span,
     ) -> Result<(), Error> {
-        let (now_ns, interval_ns) = (self.now_ns(), whole_ns(self.calls.config.advance_ts));
+        let (now_ns, zones) = (self.now_ns(), self.config.zones);
+        let transit_ns = if zones.count > 1 { zones.latency_ns + zones.jitter_ns } else { 0 };
+        let interval_ns = whole_ns(self.calls.config.advance_ts).saturating_add(transit_ns);
         let is_checked = self.config.rules.holds(Rule::P14);
         let running = self.node_mut(node).running.as_mut().ok_or(Error::Stopped(region))?;
         let peer = &running.fsms.get(&region).ok_or(Error::RegionNotFound(region))?.peer;

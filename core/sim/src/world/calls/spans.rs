@@ -136,7 +136,7 @@ impl CallSpans {
 fn requested_reject(request: &Request) -> Option<&'static str> {
     match request.what {
         RequestBody::Read(AskRead::Quorum) => Some(RejectReason::ReadQuorum.as_str()),
-        RequestBody::Read(AskRead::Replica) => Some(RejectReason::ReplicaRead.as_str()),
+        _ if request.is_replica_read() => Some(RejectReason::ReplicaRead.as_str()),
         _ => None,
     }
 }

@@ -244,7 +244,7 @@ impl World {
                 Command::Read { node, key, how, options, version: request.old_version, client }
             }
             RequestBody::Transfer(to) => {
-                let known = self.regions.iter().find(|known| known.id == region);
+                let known = self.known_region(region);
                 Command::Transfer { region, to: known?.peer(*to)?.store_id }
             }
             RequestBody::Admin(admin) => return admin_of(region, admin),

@@ -33,7 +33,7 @@ impl World {
 
     /// The change that adds a peer on a node or sets its role.
     pub fn put_change(&mut self, region: u64, node: u64, role: PeerRole) -> PeerChange {
-        let known = self.regions.iter().find(|known| known.id == region);
+        let known = self.known_region(region);
         let known = known.and_then(|known| known.peer_on(StoreId(node))).copied();
         // A peer being removed may still be listed. Its successor needs a new ID.
         let known = known.filter(|known| !self.dismissed.contains(&known.id));
@@ -47,7 +47,7 @@ impl World {
 
     /// The change that removes the peer on a node, if there is one.
     pub fn remove_change(&self, region: u64, node: u64) -> Option<PeerChange> {
-        let known = self.regions.iter().find(|known| known.id == region)?;
+        let known = self.known_region(region)?;
         let peer = *known.peer_on(StoreId(node))?;
         Some(PeerChange { kind: PeerChangeKind::Remove as i32, peer })
     }

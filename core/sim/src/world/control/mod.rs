@@ -9,6 +9,7 @@ mod network;
 mod nodes;
 mod queries;
 mod regions;
+pub(crate) mod script_faults;
 mod stopped_read;
 
 use std::time::Duration;

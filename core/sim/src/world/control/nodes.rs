@@ -191,6 +191,25 @@ impl World {
         self.nemesis.calms_down(now_ns);
     }
 
+    /// Elects the voters in turn as the leaders of the regions, and waits until each can serve reads.
+    pub(crate) fn elect_balanced(&mut self) {
+        let is_served = |world: &World, region: u64| {
+            let leader = world.leader(region).and_then(|node| world.node(node).running.as_ref());
+            let fsm = leader.and_then(|running| running.fsms.get(&RegionId(region)));
+            fsm.is_some_and(|fsm| fsm.peer.has_applied_to_current_term())
+        };
+
+        // An election takes three round trips, and each check visits every region.
+        let (mut pause, until_ns) = (Duration::from_millis(1), whole_ns(self.settle_max()));
+        self.campaign_everywhere();
+        while self.now_ns() < until_ns
+            && !self.regions.iter().all(|region| is_served(self, region.id))
+        {
+            self.run_for(pause);
+            pause *= 2;
+        }
+    }
+
     /// Makes `node` campaign until the region has a leader that serves a read.
     ///
     /// # Errors

@@ -85,6 +85,11 @@ impl World {
         self.log.events()
     }
 
+    /// The number of times that a round has handled a region.
+    pub fn polled_regions(&self) -> u64 {
+        self.polled_regions
+    }
+
     /// The number of leaders elected.
     pub fn elections(&self) -> u64 {
         self.oracles.elections.elections()

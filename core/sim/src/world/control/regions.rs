@@ -69,7 +69,7 @@ impl World {
     pub(crate) fn split_request(&mut self, split: &SplitAt) -> Request {
         let region_id = split.new.unwrap_or(self.next_region_id);
         self.next_region_id = self.next_region_id.max(region_id + 1);
-        let known = self.regions.iter().find(|known| known.id == split.region);
+        let known = self.known_region(split.region);
         let stores = known.map(|known| known.peers.iter().map(|peer| peer.store_id).collect());
         let stores: Vec<u64> = stores.unwrap_or_default();
         // As in `SimConfig::regions`: unique in the cluster.
@@ -80,7 +80,7 @@ impl World {
     }
 
     pub(crate) fn merge_request(&mut self, source: u64, target: u64) -> Request {
-        let known = self.regions.iter().find(|known| known.id == target);
+        let known = self.known_region(target);
         let target = known.map(|known| known.as_ref().clone()).unwrap_or_default();
         let prepare = PrepareMerge { target, min_index: 0 };
         self.admin_request(source, AdminCommand::PrepareMerge(prepare))
@@ -93,7 +93,7 @@ impl World {
 
     /// Any region adjacent to this one.
     pub(crate) fn neighbour(&self, region: u64) -> Option<u64> {
-        let this = self.regions.iter().find(|known| known.id == region)?;
+        let this = self.known_region(region)?;
         self.regions.iter().find(|other| this.touches(other)).map(|other| other.id)
     }
 }

@@ -260,6 +260,12 @@ impl AttributionTimeline {
         self.until(until, WaitState::EngineRead);
     }
 
+    /// Attributes the next time to the waits for the log writer that a span has under these keys.
+    pub(super) fn log_writer<'a>(&mut self, span: impl SpanView<'a>, queue: Key, fsync: Key) {
+        self.lasting(span.nanoseconds(queue).unwrap_or(0), WaitState::WriterQueue);
+        self.lasting(span.nanoseconds(fsync).unwrap_or(0), WaitState::WriterFsync);
+    }
+
     fn lasting(&mut self, duration_ns: u64, state: WaitState) {
         self.until(self.now.saturating_add(duration_ns), state);
     }
@@ -346,6 +352,7 @@ fn attribute_stages<'a, S: SpanSet>(
         WaitState::ApplyLag
     };
     timeline.until(confirmed, waited);
+    timeline.log_writer(apply_reads, Key::Writer, Key::Fsync);
     let install = apply_reads.nanoseconds(Key::Install).unwrap_or(0);
     let installing = apply_reads.start_ns().saturating_sub(install);
     timeline.until(installing, after_confirmed(apply_reads, facts));
@@ -401,8 +408,16 @@ fn attribute_write_stages<'a, V: SpanView<'a>>(
     timeline.until(propose.end_ns(), WaitState::Propose);
     if let Some(persisted) = stages.persisted {
         timeline.lasting(ns(persisted, Key::Poller), WaitState::PollBatch);
-        timeline.until(before(persisted, Key::Disk), WaitState::Propose);
-        timeline.until(persisted.start_ns(), WaitState::RaftLog);
+        if persisted.has(Key::Fsync) {
+            let written_ns = ns(persisted, Key::Writer).saturating_add(ns(persisted, Key::Fsync));
+            let submitted_ns = before(persisted, Key::Mailbox).saturating_sub(written_ns);
+            timeline.until(submitted_ns, WaitState::Propose);
+            timeline.log_writer(persisted, Key::Writer, Key::Fsync);
+            timeline.until(persisted.start_ns(), WaitState::PollBatch);
+        } else {
+            timeline.until(before(persisted, Key::Disk), WaitState::Propose);
+            timeline.until(persisted.start_ns(), WaitState::RaftLog);
+        }
     }
     let Some((_, answer)) = stages.apply_reads else {
         let state =

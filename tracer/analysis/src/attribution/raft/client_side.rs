@@ -19,8 +19,10 @@ pub const BACKOFF: &str = "raft.backoff";
 /// The `read.mode` of a read that the safe-ts of its peer has covered.
 pub(crate) const STALE_READ: &str = "stale_read";
 
-/// The `error.type` of a read that a full pool has refused, and of one above the safe-ts.
+/// The `error.type` of a read that a pool has refused for its full queue or for its estimated wait, and of one
+/// above the safe-ts.
 pub(crate) const READ_POOL_FULL: &str = "read_pool_full";
+pub(crate) const READ_POOL_BUSY: &str = "read_pool_busy";
 pub(crate) const SAFE_TS_LAGS: &str = "safe_ts_lags";
 
 impl Facts {

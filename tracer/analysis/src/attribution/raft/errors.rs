@@ -3,7 +3,7 @@
 //! The table has each code of the reference store, except for timeouts and cancellations, whose cause is
 //! that of their wait. `tests/oracle/errors.rs` compares the two.
 
-use super::client_side::{READ_POOL_FULL, SAFE_TS_LAGS};
+use super::client_side::{READ_POOL_BUSY, READ_POOL_FULL, SAFE_TS_LAGS};
 use crate::results::cause::Cause;
 
 /// The `error.type` of a request whose store was down, or stopped before it responded.
@@ -72,6 +72,7 @@ const ERRORS: &[KnownError] = {
         row(STORAGE_ERROR, &[], Engine, "storage error"),
         row("server_is_busy", &["busy"], MailboxFull, "the region's mailbox was full"),
         row(READ_POOL_FULL, &[], StoreQueue, "read pool full"),
+        row(READ_POOL_BUSY, &[], StoreQueue, "read pool busy"),
         row(SAFE_TS_LAGS, &[], SafeTsLag, "safe-ts lag"),
         row("waits_for_snapshot", &["waits for a snapshot"], SnapshotInstall, "the replica was installing a snapshot"),
         row("waits_for_data", &["waits for its data"], SnapshotInstall, "the replica had no data yet"),

@@ -38,6 +38,11 @@ impl Hop {
 
         // The delay on the sender overlaps the end of the stage that created the message.
         let sent = if self.is_complete { sent.min(arrived) } else { sent };
+
+        // Only a follower holds its messages for its log writer.
+        if transit == WaitState::AskLeader {
+            timeline.log_writer(step, Key::MessageKeptWriter, Key::MessageKeptFsync);
+        }
         timeline.until(sent.min(self.confirmed), WaitState::HopMailbox);
         timeline.until(arrived.min(self.confirmed), transit);
         timeline.until(step.start_ns().min(self.confirmed), WaitState::HopMailbox);

@@ -94,7 +94,13 @@ impl Attribution {
         let before = self.shares.iter().rposition(|share| is_before(share.state));
         let mut shares = self.shares[before.unwrap_or(0)..].iter();
         let first = shares.find(|share| {
-            matches!(share.state, WaitState::Quorum | WaitState::RaftLog | WaitState::Agreement)
+            let is_own_write = self.facts.is_write()
+                && matches!(share.state, WaitState::WriterQueue | WaitState::WriterFsync);
+            is_own_write
+                || matches!(
+                    share.state,
+                    WaitState::Quorum | WaitState::RaftLog | WaitState::Agreement
+                )
         });
         first.map(|share| share.from_ns)
     }

@@ -248,7 +248,7 @@ impl History {
 
     fn add_state(&mut self, state: &State) {
         let track = match (state.kind, state.reason) {
-            (FactKind::Persist, _) => Track::Fsync,
+            (FactKind::Persist | FactKind::AsyncPersist, _) => Track::Fsync,
             (FactKind::Apply, _) => Track::Apply,
             (FactKind::Stall | FactKind::Pause, _) => Track::Stall,
             (FactKind::Start, FactReason::Restart) => Track::Event("restart"),

@@ -5,7 +5,9 @@ use raftlens_model::internal::duration::write_duration;
 
 use super::evidence::on_store;
 use crate::attribution::raft::attribution::Attribution;
-use crate::attribution::raft::client_side::{BACKOFF, READ_POOL, READ_POOL_FULL, SAFE_TS};
+use crate::attribution::raft::client_side::{
+    BACKOFF, READ_POOL, READ_POOL_BUSY, READ_POOL_FULL, SAFE_TS,
+};
 use crate::attribution::raft::facts::Facts;
 use crate::attribution::timeline::store::MIN_SLOW_NS;
 use crate::requests::explanation::{Explanation, Subject};
@@ -33,13 +35,16 @@ pub(super) fn read_pool_cause(facts: &Facts) -> Explanation {
     let blame = Explanation::new(Cause::StoreQueue, sentence).on(facts.store).advising(help);
     match facts.first_error() {
         Some(READ_POOL_FULL) => blame.citing("its queue was full, so the store refused the read"),
+        Some(READ_POOL_BUSY) => {
+            blame.citing("its estimated wait exceeded the threshold, so the store refused the read")
+        }
         _ => blame,
     }
 }
 
 /// Explains the attempt that a read pool or a safe-ts has refused.
 pub(super) fn refusal_cause(facts: &Facts) -> Option<Explanation> {
-    if facts.first_error() == Some(READ_POOL_FULL) {
+    if matches!(facts.first_error(), Some(READ_POOL_FULL | READ_POOL_BUSY)) {
         return Some(read_pool_cause(facts));
     }
 

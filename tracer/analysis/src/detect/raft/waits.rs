@@ -50,10 +50,20 @@ pub(super) struct RaftWait<'a> {
 pub(super) fn is_followed(state: WaitState) -> bool {
     use WaitState::{
         Agreement, AskLeader, HopMailbox, LeaderAnswer, Mailbox, Queue, Quorum, RaftLog,
+        WriterFsync, WriterQueue,
     };
     matches!(
         state,
-        Queue | Mailbox | AskLeader | HopMailbox | Quorum | Agreement | RaftLog | LeaderAnswer
+        Queue
+            | Mailbox
+            | AskLeader
+            | HopMailbox
+            | Quorum
+            | Agreement
+            | RaftLog
+            | LeaderAnswer
+            | WriterQueue
+            | WriterFsync
     )
 }
 
@@ -173,7 +183,9 @@ impl<'a> RaftWait<'a> {
     fn charge(&self, charges: &mut Charges) {
         let (facts, ns) = (&self.request.facts, length(&self.period));
         match self.state {
-            WaitState::RaftLog => charges.add(Explanation::slow_fsync(facts.store), self.state, ns),
+            WaitState::RaftLog | WaitState::WriterQueue | WaitState::WriterFsync => {
+                charges.add(Explanation::slow_fsync(facts.store), self.state, ns);
+            }
             WaitState::Quorum | WaitState::Agreement => self.charge_quorum(charges),
             WaitState::AskLeader | WaitState::LeaderAnswer => {
                 match self.request.hop(self.state, self.period.clone()) {

@@ -236,9 +236,17 @@ impl Walk<'_> {
         (covered_ns > length(wait) / COVERED_DIVISOR).then_some((main, covered_ns))
     }
 
-    /// Returns what kept the Raft threads of a store from handling messages during a wait.
+    /// Returns what kept a store from handling messages during a wait, or from answering them.
     pub(super) fn blocked(&self, store: i64, wait: &Period) -> Option<WalkFault> {
-        self.recorded_blocker(store, wait).or_else(|| self.blocking_activity(store, wait))
+        self.recorded_blocker(store, wait)
+            .or_else(|| self.blocking_activity(store, wait))
+            .or_else(|| self.held_messages(store, wait))
+    }
+
+    /// Returns the write for which a store held its messages. A leader holds none.
+    fn held_messages(&self, store: i64, wait: &Period) -> Option<WalkFault> {
+        let fault = self.slow_writer(store, wait)?;
+        (self.leader(store, wait) != Some(store)).then_some(fault)
     }
 
     /// Looks for that among the fsyncs, applies and stalls of a store that records all of them.

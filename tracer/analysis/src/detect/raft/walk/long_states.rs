@@ -37,6 +37,12 @@ impl Walk<'_> {
         }
     }
 
+    /// Returns the slow write of a store's log writer during a wait.
+    pub(super) fn slow_writer(&self, store: i64, wait: &Period) -> Option<WalkFault> {
+        let (state, _) = self.covering(FactKind::AsyncPersist, store, wait)?;
+        Some(self.of_long_state(state, wait))
+    }
+
     /// Returns the backlog of a store's apply workers during a wait.
     pub(super) fn slow_apply(&self, store: i64, wait: &Period) -> Option<WalkFault> {
         let (state, _) = self.covering(FactKind::Apply, store, wait)?;
@@ -109,7 +115,7 @@ impl Walk<'_> {
     /// Returns the write of another thread that covers most of a state, and has a reason of its own.
     fn writer_ahead(&self, waiting: &State) -> Option<(&State, Option<ThreadState>)> {
         let (store, period) = (waiting.store, &waiting.period);
-        let writers = [FactKind::Persist, FactKind::Apply]
+        let writers = [FactKind::Persist, FactKind::AsyncPersist, FactKind::Apply]
             .into_iter()
             .flat_map(|kind| self.states.on_store(kind, store, period));
 
@@ -167,6 +173,9 @@ impl Walk<'_> {
         // A store may measure its thread, and not its engine. A persist that slept is then the fsync.
         let has_engine_times = state.times.is_some_and(|times| times.write_ns > 0);
         match (state.kind, thread) {
+            (FactKind::AsyncPersist, Some(ThreadState::Running | ThreadState::Mixed)) => {
+                WalkFault::unexplained(Cause::DiskSync, state)
+            }
             (_, Some(ThreadState::Running)) => WalkFault::busy_thread(state),
             (_, Some(ThreadState::Mixed)) => WalkFault::unexplained(Cause::RuntimeStall, state),
             (FactKind::Poll, None) => WalkFault::unexplained(Cause::PollerBusy, state),
@@ -174,12 +183,12 @@ impl Walk<'_> {
                 held_up(Cause::RuntimeStall, Holdup::BlockedRaftThread)
             }
             // RocksDB has one timer for the `write` to its WAL and the fsync.
-            (FactKind::Persist, Some(ThreadState::Wal)) => {
+            (FactKind::Persist | FactKind::AsyncPersist, Some(ThreadState::Wal)) => {
                 let mut fault = WalkFault::measured(Explanation::slow_fsync(store), "fsync", state);
                 fault.chain.fault.text.insert_str(0, "WAL write and ");
                 fault
             }
-            (FactKind::Persist, _) => {
+            (FactKind::Persist | FactKind::AsyncPersist, _) => {
                 WalkFault::measured(Explanation::slow_fsync(store), "fsync", state)
             }
             (_, Some(ThreadState::Asleep)) => {
@@ -265,7 +274,7 @@ impl WalkFault {
 /// Returns the name of a state, which claims no reason.
 fn span_name(state: &State) -> &'static str {
     match state.kind {
-        FactKind::Persist => "Raft log write",
+        FactKind::Persist | FactKind::AsyncPersist => "Raft log write",
         FactKind::Poll => "poll round",
         FactKind::Apply => "apply backlog",
         _ => "Raft thread stall",
@@ -275,7 +284,11 @@ fn span_name(state: &State) -> &'static str {
 /// Lists the recorded times that are at least a hundredth of their state.
 fn describe_times(state: &State, times: &ThreadTimes, paused_ns: u64) -> String {
     let length_ns = length(&state.period);
-    let thread = if state.kind == FactKind::Apply { "apply" } else { "Raft" };
+    let thread = match state.kind {
+        FactKind::Apply => "apply",
+        FactKind::AsyncPersist => "writer",
+        _ => "Raft",
+    };
     let mut line = format!(
         "of those {}, the {thread} thread ran for {}",
         write_duration(length_ns),

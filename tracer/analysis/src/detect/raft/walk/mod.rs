@@ -141,6 +141,10 @@ impl<'a> Walk<'a> {
             return None;
         }
 
+        if matches!(state, WriterQueue | WriterFsync) {
+            return self.slow_writer(store, &wait);
+        }
+
         // The trace itself may have measured on which store it waited.
         let is_on_thread = matches!(
             symptom.cause,
@@ -171,9 +175,10 @@ impl<'a> Walk<'a> {
             Mailbox | PollBatch | Propose | RaftLog => self.blocked(store, &wait),
             Unattributed if !self.request.facts.is_write() => self.blocked(store, &wait),
             ApplyLag | Applying | HeadOfLine | Install | Answer => self.of_apply_wait(store, &wait),
-            NoAnswer | Unattributed if self.request.facts.is_write() => {
-                self.of_round(store, &wait, symptom).or_else(|| self.slow_apply(store, &wait))
-            }
+            NoAnswer | Unattributed if self.request.facts.is_write() => self
+                .slow_writer(store, &wait)
+                .or_else(|| self.of_round(store, &wait, symptom))
+                .or_else(|| self.slow_apply(store, &wait)),
             AskLeader | HopMailbox | Quorum | LeaderAnswer | NoAnswer => {
                 self.of_round(store, &wait, symptom)
             }
@@ -216,6 +221,7 @@ impl<'a> Walk<'a> {
 
         self.slow_apply(store, wait)
             .or_else(|| self.blocked(store, wait))
+            .or_else(|| self.slow_writer(store, wait))
             .or_else(|| Some(WalkFault::snapshot(snapshot?, store)))
             .or_else(|| self.of_way_to_leader(store, wait))
             .or_else(|| self.of_missing_entry(store, wait))

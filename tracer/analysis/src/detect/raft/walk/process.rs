@@ -77,8 +77,14 @@ impl<'a> Walk<'a> {
 
     /// Whether a thread of a store waited for a CPU for most of a period.
     pub(super) fn has_starved(&self, store: i64, period: &Period) -> bool {
-        let kinds =
-            [FactKind::Pause, FactKind::Persist, FactKind::Poll, FactKind::Stall, FactKind::Apply];
+        let kinds = [
+            FactKind::Pause,
+            FactKind::Persist,
+            FactKind::AsyncPersist,
+            FactKind::Poll,
+            FactKind::Stall,
+            FactKind::Apply,
+        ];
         let states = kinds.into_iter().flat_map(|kind| self.states.on_store(kind, store, period));
 
         let mut starved = states.filter(|state| state.has_waited_for_cpu());
