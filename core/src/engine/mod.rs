@@ -33,7 +33,7 @@ mod usage;
 
 #[cfg(feature = "rocksdb")]
 #[cfg(test)]
-mod conformance;
+mod tests;
 
 pub(crate) use batch::check_key;
 pub use batch::{WriteBatch, WriteOp};
