@@ -11,7 +11,7 @@ use tracing::subscriber::{DefaultGuard, NoSubscriber};
 
 use crate::file::{self, Kind};
 use crate::options::{Options, Use, keeping_all};
-use crate::stored::{self, CallList, embedded};
+use crate::stored::{self, CallList, Counts, embedded};
 use crate::tree;
 
 /// The environment variable that lets a test write its file.
@@ -42,6 +42,7 @@ static SECOND_SUBSCRIBER: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(No
 #[must_use = "it records until `assert_matches`"]
 pub struct TestChart {
     recorder: FlightRecorder,
+    counts: Counts,
     _default: DefaultGuard,
 }
 
@@ -55,7 +56,11 @@ impl Options {
         let clock = move || readings.fetch_add(1, Ordering::Relaxed) * TICK_NS;
 
         let recorder = keeping_all(self.builder(Use::Test).time(clock).seed(0));
-        TestChart { _default: tracing::subscriber::set_default(recorder.clone()), recorder }
+        TestChart {
+            _default: tracing::subscriber::set_default(recorder.clone()),
+            recorder,
+            counts: Counts::Compared,
+        }
     }
 }
 
@@ -63,6 +68,13 @@ impl TestChart {
     /// Starts to record this thread's spans at the level INFO.
     pub fn start() -> TestChart {
         Options::default().test_chart()
+    }
+
+    /// Lets the number of calls differ from that in the file, as where a race decides how often a step is retried.
+    /// A call that is new or gone still fails the test.
+    pub fn ignore_counts(mut self) -> TestChart {
+        self.counts = Counts::Ignored;
+        self
     }
 
     /// Compares the calls, their counts and their order with the chart at `path`, which an earlier version may
@@ -107,7 +119,7 @@ impl TestChart {
             ));
         };
 
-        let mut changes = stored::changes(&text, &recording.spans);
+        let mut changes = stored::changes(&text, &recording.spans, self.counts);
         if changes.is_empty() {
             return Ok(());
         }

@@ -12,6 +12,7 @@ use raftlens_model::internal::view::polls::{CANCELLED, OUTCOME};
 use raftlens_model::internal::view::store_facts::StoreFact;
 use raftlens_record::model::Span;
 
+use super::Counts;
 use super::compare::{callers, shape_of};
 
 /// The start of each comment.
@@ -76,7 +77,7 @@ impl CallList {
     }
 
     /// Returns one line for each difference between this stored list and the `current` one.
-    pub(crate) fn changes(&self, current: &CallList) -> Vec<String> {
+    pub(crate) fn changes(&self, current: &CallList, counts: Counts) -> Vec<String> {
         let mut changes = Vec::new();
         for (names, now) in &current.0 {
             let Some(before) = self.0.get(names) else {
@@ -84,7 +85,7 @@ impl CallList {
                 continue;
             };
 
-            if now.count != before.count {
+            if now.count != before.count && counts == Counts::Compared {
                 let (now, before) = (now.count, before.count);
                 changes.push(format!("{names} is called {now}× instead of {before}×"));
             }

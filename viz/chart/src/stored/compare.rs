@@ -15,16 +15,16 @@ use raftlens_record::model::conventions::{
 };
 use raftlens_record::model::{Span, SpanKind, find};
 
-use super::{NodeId, OmittedRoots, StoredChart};
+use super::{Counts, NodeId, OmittedRoots, StoredChart};
 
 /// A chart of this many nodes may have had no room for a further root. A page has about twice as many rows.
 const FULL_PAGE_NODES: usize = 20;
 
 /// Returns one line for each difference between the calls of `spans` and those of a chart.
-pub(super) fn changes(chart: &StoredChart, spans: &[Span]) -> Vec<String> {
+pub(super) fn changes(chart: &StoredChart, spans: &[Span], counts: Counts) -> Vec<String> {
     let mut comparison = Comparison::new(chart, spans);
     comparison.follow_spans();
-    comparison.compare_counts();
+    comparison.compare_counts(counts);
     comparison.compare_order();
     comparison.changes.into_iter().collect()
 }
@@ -208,7 +208,7 @@ impl<'a> Comparison<'a> {
                 .is_some_and(|first| self.spans[at].start_ns < first.start_ns)
     }
 
-    fn compare_counts(&mut self) {
+    fn compare_counts(&mut self, counts: Counts) {
         let attributes = self.spans.iter().flat_map(|span| {
             span.links.iter().map(|link| &link.attributes).chain([&span.attributes])
         });
@@ -231,6 +231,7 @@ impl<'a> Comparison<'a> {
         for (name, before) in stored {
             match self.counts.get(name).copied().unwrap_or(0) {
                 0 => self.changes.insert(format!("{name} is no longer called there")),
+                _ if counts == Counts::Ignored => continue,
                 now if now == before || now < before && has_other_callers => continue,
                 now => self.changes.insert(format!("{name} is called {now}× instead of {before}×")),
             };
@@ -263,7 +264,7 @@ impl<'a> Comparison<'a> {
         let nodes = &self.chart.nodes;
         for caller in nodes {
             let callees = Vec::from_iter(
-                caller.callees.iter().copied().filter(|id| !nodes[*id].is_concurrent),
+                caller.callees.iter().copied().filter(|id| !nodes[*id].is_unordered),
             );
             for (position, upper) in callees.iter().enumerate() {
                 for lower in &callees[position + 1..] {

@@ -15,17 +15,24 @@ use raftlens_record::model::Span;
 
 pub(crate) use call_list::CallList;
 
+/// Whether another number of calls is a difference. A call that is new or gone always is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Counts {
+    Compared,
+    Ignored,
+}
+
 /// Returns one line for each difference between the calls of `spans` and those that a file records.
-pub(crate) fn changes(file: &str, spans: &[Span]) -> Vec<String> {
+pub(crate) fn changes(file: &str, spans: &[Span], counts: Counts) -> Vec<String> {
     let chart = StoredChart::read(&call_list::without_list(file)).unwrap_or_default();
-    let drawn_changes = compare::changes(&chart, spans);
+    let drawn_changes = compare::changes(&chart, spans, counts);
 
     // The list would repeat these.
     if !drawn_changes.is_empty() {
         return drawn_changes;
     }
     match CallList::read(file) {
-        Some(stored) => stored.changes(&CallList::of_spans(spans)),
+        Some(stored) => stored.changes(&CallList::of_spans(spans), counts),
         None => Vec::new(),
     }
 }
@@ -63,7 +70,8 @@ struct Node {
     undrawn: usize,
     /// Whether its spans may lack a parent: it is a root, or runs during a step.
     is_entry: bool,
-    is_concurrent: bool,
+    /// Whether it is concurrent, or its file does not give its place among its siblings.
+    is_unordered: bool,
     /// Whether its count includes calls from steps that are not drawn.
     is_called_elsewhere: bool,
 }

@@ -22,6 +22,14 @@ struct WrittenEdge {
     head: String,
     /// Its classes and its label.
     text: String,
+    /// Whether the file does not say where it stands among the edges of its tail.
+    is_unordered: bool,
+}
+
+impl WrittenEdge {
+    fn new(tail: String, head: String, text: String) -> WrittenEdge {
+        WrittenEdge { is_unordered: text.contains("concurrent"), tail, head, text }
+    }
 }
 
 impl StoredChart {
@@ -52,11 +60,11 @@ impl StoredChart {
         }
 
         let mut heads = HashSet::new();
-        for WrittenEdge { tail, head, text } in &edges {
+        for WrittenEdge { tail, head, text, is_unordered } in &edges {
             let (tail, head) = (ends.get(tail)?.1, ends.get(head)?.0);
             let is_of_run = chart.nodes[tail].name == RUN;
             chart.nodes[tail].callees.push(head);
-            chart.nodes[head].is_concurrent |= text.contains("concurrent");
+            chart.nodes[head].is_unordered |= is_unordered;
             chart.nodes[head].is_entry |=
                 is_of_run || text.contains("inferred") || text.contains("during");
             heads.insert(head);
@@ -123,7 +131,7 @@ fn read_svg(text: &str) -> (Vec<WrittenNode>, Vec<WrittenEdge>) {
         let mut lines = Vec::from_iter(tooltip.lines().skip(1).map(str::to_owned));
 
         if let Some((tail, head)) = attribute("data-from").zip(attribute("data-to")) {
-            edges.push(WrittenEdge { tail, head, text: class + &lines.concat() });
+            edges.push(WrittenEdge::new(tail, head, class + &lines.concat()));
         } else if let Some(name) = attribute("data-identity") {
             lines.extend(between(group, "(+", " more)").map(|count| format!("(+{count} more)")));
             nodes.push(WrittenNode {
@@ -135,7 +143,26 @@ fn read_svg(text: &str) -> (Vec<WrittenNode>, Vec<WrittenEdge>) {
             });
         }
     }
+    restore_order(&nodes, &mut edges);
     (nodes, edges)
+}
+
+/// An SVG lists the hand-offs before the calls, which are drawn over them. Its nodes are in pre-order, so they give
+/// the order of a caller that has both, except for shared code, which stands below its first caller.
+fn restore_order(nodes: &[WrittenNode], edges: &mut [WrittenEdge]) {
+    let tails = |is_hand_off: bool| {
+        let own = edges.iter().filter(|edge| edge.text.starts_with("arrow data") == is_hand_off);
+        HashSet::<String>::from_iter(own.map(|edge| edge.tail.clone()))
+    };
+    let mixed = &tails(true) & &tails(false);
+    let heads = Vec::from_iter(edges.iter().map(|edge| edge.head.clone()));
+
+    for edge in edges.iter_mut().filter(|edge| mixed.contains(&edge.tail)) {
+        edge.is_unordered |= heads.iter().filter(|head| **head == edge.head).count() > 1;
+    }
+    edges.sort_by_cached_key(|edge| {
+        nodes.iter().position(|node| node.id == edge.head).filter(|_| mixed.contains(&edge.tail))
+    });
 }
 
 fn read_dot(text: &str) -> (Vec<WrittenNode>, Vec<WrittenEdge>) {
@@ -152,7 +179,7 @@ fn read_dot(text: &str) -> (Vec<WrittenNode>, Vec<WrittenEdge>) {
             };
             let number = attribute(" headlabel").and_then(|it| it.parse::<usize>().ok());
             let text = class + &attribute(" label").unwrap_or_default();
-            numbered_edges.push((number, WrittenEdge { tail: id, head, text }));
+            numbered_edges.push((number, WrittenEdge::new(id, head, text)));
             continue;
         }
 
@@ -192,11 +219,7 @@ fn read_mermaid(text: &str) -> (Vec<WrittenNode>, Vec<WrittenEdge>) {
         let label = between(rest, "\"", "\"").unwrap_or_default();
 
         if let Some((_, head)) = rest.rsplit_once(' ').filter(|_| rest.starts_with(' ')) {
-            edges.push(WrittenEdge {
-                tail: id.to_owned(),
-                head: head.to_owned(),
-                text: label.to_owned(),
-            });
+            edges.push(WrittenEdge::new(id.to_owned(), head.to_owned(), label.to_owned()));
             continue;
         }
 

@@ -7,7 +7,7 @@ use raftlens_record::model::{Attribute, Resource, Span, SpanId, TraceId, TraceSe
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 
-use super::{CallList, StoredChart, call_list, changes};
+use super::{CallList, Counts, StoredChart, call_list, changes};
 
 /// Returns the spans of successive calls, one on each line. Each space of indentation is one level.
 fn spans(calls: &str) -> Vec<Span> {
@@ -49,7 +49,7 @@ fn files(calls: &str) -> [String; 3] {
 }
 
 fn compare(file: &str, calls: &str) -> Vec<String> {
-    changes(file, &spans(calls))
+    changes(file, &spans(calls), Counts::Compared)
 }
 
 /// The calls of the files `shop.*`, which version 0.1.4 drew.
@@ -147,12 +147,28 @@ fn the_list_has_names_without_ids_that_cannot_end_a_comment() {
     assert!(!text.contains("%%") && !text.contains('\0'), "{text}");
 
     let stored = CallList::read(&text.replace('\n', "\r\n")).unwrap();
-    assert_eq!(stored.changes(&list), [""; 0]);
+    assert_eq!(stored.changes(&list, Counts::Compared), [""; 0]);
 }
 
 #[test]
 fn other_text_is_no_chart() {
     for text in ["", "by hand", "<svg></svg>", "digraph { \"a\" -> \"b\" }"] {
         assert!(StoredChart::read(text).is_none(), "{text}");
+    }
+}
+
+#[test]
+fn ignored_counts_may_differ_but_a_call_may_not_come_or_go() {
+    let ignoring = |file: &str, calls: String| changes(file, &spans(&calls), Counts::Ignored);
+    for file in files(SHOP) {
+        assert_eq!(ignoring(&file, SHOP.replace(" mail\n", " mail\n mail\n")), [""; 0]);
+        assert_eq!(
+            ignoring(&file, SHOP.replace(" mail\n", "")),
+            ["mail is no longer called there"]
+        );
+        assert_eq!(
+            ignoring(&file, SHOP.replace(" pay\n", " pay\n  audit\n")),
+            ["pay now calls audit"]
+        );
     }
 }

@@ -254,3 +254,40 @@ async fn a_picture_with_only_pixels_says_how_to_write_it_again() {
     let message = panic.downcast_ref::<String>().unwrap();
     assert!(message.contains("only pixels") && message.contains("RAFTLENS_UPDATE=1"), "{message}");
 }
+
+#[tokio::test]
+async fn other_words_or_line_ends_in_an_svg_with_a_late_hand_off_are_no_change() {
+    async fn order(mails_first: bool) -> TestChart {
+        let chart = TestChart::start();
+        let mail = || tokio::spawn(work(0).instrument(info_span!("mail")));
+        let steps = async {
+            if mails_first {
+                mail().await.unwrap();
+            }
+            work(0).instrument(info_span!("pay")).await;
+            if !mails_first {
+                mail().await.unwrap();
+            }
+        };
+        steps.instrument(info_span!("order")).await;
+        chart
+    }
+
+    order(false).await.assert_matches("tests/charts/order.svg");
+    let svg = std::fs::read_to_string("tests/charts/order.svg").unwrap();
+
+    // That variable would make each comparison write its file.
+    if std::env::var_os("RAFTLENS_UPDATE").is_some() {
+        return;
+    }
+
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("order.svg");
+    std::fs::write(&path, svg.replace('\n', "\r\n")).unwrap();
+    order(false).await.assert_matches(&path);
+
+    let chart = order(true).await;
+    let panic = catch_unwind(AssertUnwindSafe(|| chart.assert_matches(&path))).unwrap_err();
+    let message = *panic.downcast::<String>().unwrap();
+    assert_eq!(change_of(&message, "before"), "mail now runs before pay");
+}
