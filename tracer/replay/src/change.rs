@@ -119,6 +119,9 @@ impl Mechanism {
 
 impl Change {
     /// Parses a change. Returns `None` for any other text, such as a wait with a time to subtract.
+    ///
+    /// # Errors
+    /// Fails on an unknown read mode. The value of a setting is checked by [`predict`](crate::predict).
     pub fn parse(text: &str) -> Result<Option<Change>, ChangeError> {
         let of_cause = text.parse::<WhatIf>().ok().and_then(|it| Some((it.cause()?, it)));
         let kind = match (of_cause, text.split_once('=').filter(|_| is_setting(text))) {

@@ -7,10 +7,16 @@
 //! let spans = raftlens_tracer::format::read(&std::fs::read("traces.otlp.jsonl")?[..])?.traces;
 //! let scenario = scenario_of(&spans, 0..u64::MAX)?;
 //!
-//! let changes = Vec::from_iter(Change::parse("lease=86ms")?);
-//! let replay = predict(&scenario, Expected::default(), &changes, false, &|_, _| {})?;
-//! for (change, outcome) in replay.changed() {
-//!     println!("{change}: p99 {} ns, from {}", outcome.p99_ns(), replay.unchanged.outcome.p99_ns());
+//! let change = Change::parse("lease=86ms")?.ok_or("that is no setting, read mode or cause")?;
+//! let (keeps_spans, on_progress) = (false, &|_, _| {});
+//! let replay = predict(&scenario, Expected::default(), &[change], keeps_spans, on_progress)?;
+//!
+//! println!("p99: {} ns", replay.unchanged.outcome.p99_ns());
+//! for prediction in &replay.predictions {
+//!     match &prediction.run {
+//!         Ok(run) => println!("with the change: {} ns", run.outcome.p99_ns()),
+//!         Err(reason) => println!("no prediction: {reason}"),
+//!     }
 //! }
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```

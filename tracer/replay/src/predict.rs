@@ -78,7 +78,7 @@ pub struct Replay {
 /// What the unchanged replay must find again.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Expected {
-    /// The cause of the first finding in the recording.
+    /// The cause of the first finding in the recording. Without one, only the reads and their latencies must match.
     pub cause: Option<Cause>,
     /// The latency from which the analysis of the recording has called a read slow, if the user gave one.
     pub threshold_ns: Option<u64>,
@@ -94,7 +94,7 @@ impl Replay {
         predictions.filter_map(|it| Some((it.change.text.as_str(), &it.run.as_ref().ok()?.outcome)))
     }
 
-    /// Returns the rows of its table: the recording, the unchanged replay and each change.
+    /// Returns the rows of its table: the recording, the unchanged replay, and each change that has a prediction.
     pub fn rows(&self) -> Vec<[String; 5]> {
         let row = |(name, outcome): (&str, &Outcome)| {
             [
