@@ -6,6 +6,7 @@
 chart-runs: test-cli
 	"$(RAFTLENS)" demo
 	"$(RAFTLENS)" sim --script dot/lease.sim -o out/lease
+	"$(RAFTLENS)" sim --script dot/apply.sim -o out/apply
 
 # Check the charts against the source and against new runs.
 charts: chart-runs

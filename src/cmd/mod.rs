@@ -22,6 +22,8 @@ pub(crate) mod slow;
 pub(crate) mod view;
 
 mod interrupt;
+#[cfg(feature = "net")]
+mod page_server;
 mod report_args;
 mod send;
 #[cfg(feature = "source")]

@@ -3,7 +3,9 @@
 use raftlens_graph::internal::Edits;
 use raftlens_render::internal::DrawnWords;
 use raftlens_tracer::model::TraceSet;
-use raftlens_viz::{CallFlow, CallFlowError, CallFlowOptions, FlowGraph, SpanSource};
+use raftlens_viz::{
+    CallFlow, CallFlowError, CallFlowOptions, FlowGraph, FromTraceError, SpanSource,
+};
 use serde::Deserialize;
 
 use crate::output::{note, redaction};
@@ -40,6 +42,11 @@ impl GeneratedChart {
         let graph = loop {
             match CallFlow::of_program(traces, None, &options) {
                 Err(CallFlowError::Step(error)) if options.edits.remove_step(error.name()) => {
+                    // Without any of its steps, the recipe would draw a first draft of the whole run.
+                    if options.edits.show.is_empty() && options.spans.root.is_none() {
+                        let (root, near) = (error.name().to_owned(), Vec::new());
+                        return Err(FromTraceError::RootNotFound { root, near }.into());
+                    }
                     missing.push(error.name().to_owned());
                 }
                 flow => break flow?.graph,

@@ -9,6 +9,7 @@ pub(crate) mod progress;
 pub(crate) mod redaction;
 pub(crate) mod repairs;
 
+use std::cell::RefCell;
 use std::fmt::{Arguments, Display};
 use std::io::{ErrorKind, IsTerminal as _, Write as _};
 use std::path::Path;
@@ -52,10 +53,23 @@ pub(crate) fn line(template: &str, words: Arguments<'_>) {
 
 /// The implementation of [`note`].
 pub(crate) fn diagnostic(words: Arguments<'_>) {
-    stderr(&format!(
-        "raftlens: {}\n",
-        terminal::line(&redaction::selected().text(&words.to_string()))
-    ));
+    let line = terminal::line(&redaction::selected().text(&words.to_string())).to_string();
+    CAPTURED_NOTES.with_borrow_mut(|captured| match captured {
+        Some(notes) => notes.push(line),
+        None => stderr(&format!("raftlens: {line}\n")),
+    });
+}
+
+thread_local! {
+    static CAPTURED_NOTES: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
+}
+
+/// Runs `work`, and returns its notes instead of printing them.
+#[cfg(all(feature = "net", feature = "source"))]
+pub(crate) fn capture_notes<T>(work: impl FnOnce() -> T) -> (T, Vec<String>) {
+    let outer = CAPTURED_NOTES.replace(Some(Vec::new()));
+    let result = work();
+    (result, CAPTURED_NOTES.replace(outer).unwrap_or_default())
 }
 
 /// Prints the error that ends the program, redacted and safe for a terminal.

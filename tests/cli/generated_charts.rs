@@ -81,7 +81,39 @@ fn a_run_without_the_root_of_a_recipe_gets_the_whole_chart_medium_test() {
     let (svg, messages) = draw(run.path(), "script.otlp.jsonl --chart transfer_leader");
 
     assert_eq!(calls(&svg)["Peer::suspect_lease"], 0);
-    assert!(!messages.contains("has no edge"), "{messages}");
+    assert!(
+        messages.contains("no span of this run") && !messages.contains("has no edge"),
+        "{messages}"
+    );
+}
+
+#[test]
+#[ignore = "medium: slow without optimization"]
+fn the_chart_of_responses_has_the_reads_that_waited_for_apply_medium_test() {
+    let run = recorded(
+        "world
+        elect n1
+        write n1 k v
+        stall apply n2 20ms
+        load: repeat 30ms for 300ms write n1 k
+        repeat 10ms for 300ms read n2 k replica
+        run 200ms",
+    );
+    let counts = calls(&draw(run.path(), "script.otlp.jsonl --chart apply_reads").0);
+
+    let responses = counts.iter().filter(|(name, _)| name.contains("response_read"));
+    assert_eq!(responses.map(|(_, calls)| calls).sum::<u64>(), 30, "{counts:?}");
+    assert!(counts["Peer::post_apply"] > 0, "{counts:?}");
+}
+
+#[test]
+fn a_queue_stands_after_its_sender_and_not_after_the_step_that_drains_it() {
+    let run = recorded(SCRIPT);
+    let has_queue = |root| {
+        let (dot, _) = draw(run.path(), &format!("script.otlp.jsonl --root {root} -f dot"));
+        dot.lines().any(|line| line.contains("pending_reads\" ["))
+    };
+    assert!(has_queue("Peer::read_index") && !has_queue("response_read"));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The properties of the chart of spans hold with the shares of an analysis too.
 
 #[path = "../../viz/graph/tests/drawing/spans/programs.rs"]
-mod programs;
+pub(crate) mod programs;
 
 use programs::{Program, check_node_limits};
 use raftlens_tracer::analysis::{Analysis, Options};

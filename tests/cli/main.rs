@@ -17,6 +17,8 @@ mod doc_pictures;
 mod docs;
 mod dot;
 mod draw;
+#[cfg(unix)]
+mod editor;
 mod generated_charts;
 mod generated_trees;
 #[cfg(unix)]

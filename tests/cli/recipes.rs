@@ -37,10 +37,10 @@ notes = { pad = "pad <glass> & {{#china}}" }
 "#;
 
 /// A directory with `src/lib.rs`.
-struct Project(tempfile::TempDir);
+pub(crate) struct Project(pub(crate) tempfile::TempDir);
 
 impl Project {
-    fn new() -> Project {
+    pub(crate) fn new() -> Project {
         let project = Project(tempfile::tempdir().unwrap());
         project.write("src/lib.rs", SOURCE);
         project.write("Cargo.toml", "[package]\nname = \"depot\"\n");
@@ -48,31 +48,31 @@ impl Project {
     }
 
     /// Returns a project with `docs/ship.toml` and its picture.
-    fn drawn() -> Project {
+    pub(crate) fn drawn() -> Project {
         let project = Project::new();
         project.write("docs/ship.toml", RECIPE);
         project.run(0, "draw docs");
         project
     }
 
-    fn write(&self, name: &str, text: &str) {
+    pub(crate) fn write(&self, name: &str, text: &str) {
         let path = self.0.path().join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
     }
 
-    fn read(&self, name: &str) -> String {
+    pub(crate) fn read(&self, name: &str) -> String {
         fs::read_to_string(self.0.path().join(name)).unwrap()
     }
 
     /// Runs a command that must exit with `code`, and returns all that it prints.
     #[track_caller]
-    fn run(&self, code: i32, arguments: &str) -> String {
+    pub(crate) fn run(&self, code: i32, arguments: &str) -> String {
         self.output(code, arguments).split_whitespace().collect::<Vec<_>>().join(" ")
     }
 
     /// As [`Project::run`], with the line breaks.
-    fn output(&self, code: i32, arguments: &str) -> String {
+    pub(crate) fn output(&self, code: i32, arguments: &str) -> String {
         let output = Command::new(RAFTLENS)
             .current_dir(&self.0)
             .args(arguments.split(' '))
@@ -338,10 +338,14 @@ fn a_first_draft_of_the_release_4e8a554b_is_outdated_by_any_edit() {
 }
 
 #[test]
-fn a_draft_of_version_4_is_outdated_by_a_higher_limit() {
+fn a_draft_of_an_earlier_version_is_outdated_by_a_higher_limit() {
     let source = "pub fn sow() { dig(); water(); }\nfn dig() { lift(); turn(); }\n\
                   fn water() { fill(); pour(); }\nfn lift() {}\nfn turn() {}\nfn fill() {}\nfn pour() {}\n";
-    for (before, after) in [("depth = 1", "depth = 2"), ("max-nodes = 3", "max-nodes = 7")] {
+    for (version, before, after) in [
+        (4, "depth = 1", "depth = 2"),
+        (4, "max-nodes = 3", "max-nodes = 7"),
+        (5, "depth = 1", "depth = 2"),
+    ] {
         let project = Project::new();
         let recipe = |limit| format!("source = '../src'\nroot = 'sow'\n{limit}\n");
         project.write("src/lib.rs", source);
@@ -349,7 +353,9 @@ fn a_draft_of_version_4_is_outdated_by_a_higher_limit() {
         project.run(0, "draw docs/sow.toml");
 
         // The digest of an earlier version matches no chart of today.
-        let picture = project.read("docs/sow.svg").replace("version&quot;:5", "version&quot;:4");
+        let picture = project
+            .read("docs/sow.svg")
+            .replace("version&quot;:6", &format!("version&quot;:{version}"));
         project
             .write("docs/sow.svg", &picture.replace("digest&quot;:&quot;", "digest&quot;:&quot;0"));
         project.run(0, "check docs");

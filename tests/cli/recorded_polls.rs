@@ -104,6 +104,7 @@ fn a_task_has_a_share_only_if_its_end_woke_its_parent_medium_test() {
         let sandbox = record(|number, delay| {
             let task =
                 with(future(number, 2, "audit", [0, 60]), "raftlens.spawned", Value::Bool(true));
+            let task = with(task, "raftlens.task", Value::Int(2 + number as i64));
             let task =
                 with(task, "raftlens.parent_resumed_after_ns", Value::Int(resumed_ms * 1_000_000));
             vec![future(number, 1, "request", [0, 360 + delay]), task]

@@ -25,7 +25,8 @@ pub(crate) static CORE: LazyLock<Arc<SourceModel>> =
 pub(crate) static DEMO_SPANS: LazyLock<TraceSet> =
     LazyLock::new(|| read_spans(&demo().folder.path().join("out/traces.otlp.jsonl")));
 
-static LEASE_SPANS: LazyLock<TraceSet> = LazyLock::new(|| script_spans("dot/lease.sim"));
+/// The scripts in `dot/` whose runs some recipes draw.
+const SCRIPTS: [&str; 2] = ["apply", "lease"];
 
 fn read_spans(path: &Path) -> TraceSet {
     raftlens_tracer::format::read(&fs::read(path).unwrap()[..]).unwrap().traces
@@ -51,7 +52,7 @@ fn recipe_files() -> Vec<PathBuf> {
     recipes
 }
 
-/// Whether a recipe draws the run of the demo, and not that of `dot/lease.sim`.
+/// Whether a recipe draws the run of the demo, and not that of a script.
 fn is_of_demo(recipe: &Recipe) -> bool {
     recipe.trace.as_deref() == Some("../out/traces.otlp.jsonl")
 }
@@ -71,7 +72,9 @@ fn draw_recipes() -> Vec<(String, Recipe, FlowGraph)> {
         options.edits = recipe.edits();
         options.source = Some(Arc::clone(&CORE).span_source(&recipe.options()));
 
-        let spans = if is_of_demo(&recipe) { &*DEMO_SPANS } else { &*LEASE_SPANS };
+        let script = SCRIPTS.iter().find(|name| recipe.trace.iter().any(|it| it.contains(*name)));
+        let own_spans = script.map(|name| script_spans(&format!("dot/{name}.sim")));
+        let spans = own_spans.as_ref().unwrap_or_else(|| &DEMO_SPANS);
         let graph = CallFlow::of_program(spans, None, &options).unwrap().graph;
 
         let stem = path.file_stem().unwrap().to_string_lossy();
@@ -139,7 +142,9 @@ fn the_pictures_of_all_recipes_match_the_store_long_test() {
     let core = Path::new(env!("CARGO_MANIFEST_DIR")).join("core");
     std::os::unix::fs::symlink(core, folder.path().join("core")).unwrap();
     copy_demo_output(&folder.path().join("out"));
-    run_script("dot/lease.sim", &folder.path().join("out/lease"));
+    for name in SCRIPTS {
+        run_script(&format!("dot/{name}.sim"), &folder.path().join("out").join(name));
+    }
 
     let args = ["check", "docs", "dot", "--source", "core/src", "--json"];
     let output = program::command(folder.path()).args(args).output().unwrap();

@@ -13,6 +13,7 @@ const PAGES = [
     libraries: ["preact", "uplot", "@tanstack/virtual-core"],
   },
   { target: "dist/metrics.html", folder: "src/dashboard", libraries: ["preact"] },
+  { target: "dist/editor.html", folder: "src/editor", libraries: ["preact"] },
 ];
 
 /** Beside the tests: what draws the README's picture, and what measures. */

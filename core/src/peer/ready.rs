@@ -15,7 +15,9 @@ use crate::peer::Peer;
 use crate::peer::context::PollContext;
 use crate::rules::fail_point;
 use crate::trace::context::HandOver;
-use crate::trace::spans::{continued_span, enter_function, record};
+use crate::trace::spans::{
+    continued_span, enter_function, function_spans_enabled, record, round_span,
+};
 use crate::trace::thread_log::Work;
 
 impl<E: Engine> Peer<E> {
@@ -188,6 +190,13 @@ impl<E: Engine> Peer<E> {
         }
         self.report_caught_up(ctx);
         self.answer_lagging_reads(ctx);
+
+        // Trace it only if confirmed reads are waiting for it. Every write would otherwise add a trace.
+        let has_waiting_reads = function_spans_enabled()
+            && self.pending_reads.last_ready().is_some()
+            && self.pending_reads.has_callers();
+        let _span = has_waiting_reads
+            .then(|| round_span!("post_apply", "Peer", "Peer::post_apply", ctx.store_id).entered());
         if self.is_leader() {
             self.respond_leader_reads(ctx);
         } else {

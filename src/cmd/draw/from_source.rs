@@ -33,6 +33,44 @@ pub(super) enum NotesArg {
 }
 
 pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode> {
+    let recipe = recipe_of_source(args)?;
+    let mut loader = Loader::new(input_options, args.verbose);
+    if let Some(path) = &args.save_recipe {
+        return recipes::save(args, &mut loader, recipe, path).map(|()| ExitCode::SUCCESS);
+    }
+
+    let model = loader.model(&recipe)?;
+    for root in &args.root {
+        if let roots @ [first, second, ..] = &Vec::from_iter(model.definitions(root))[..] {
+            note!(
+                "--root matches {} functions; to choose one, add its type or module, as in {first} or {second}",
+                roots.len()
+            );
+        }
+    }
+
+    if args.outline {
+        recipes::print_outline(args, &mut loader, &recipe)?;
+    } else if let Some(by) = args.by.filter(|_| args.json) {
+        loader.report(None);
+        output::json(serde_json::to_string_pretty(&model.graph().parts(by.kind(args.depth)))?);
+    } else {
+        let mut graph = if recipe.is_call_flow() {
+            call_flow(&mut loader, &recipe)?
+        } else {
+            loader.overview(&recipe)?
+        };
+        loader.add_times(&recipe, &mut graph)?;
+        if recipe.source_url.as_deref().is_some_and(is_editor_link) {
+            make_paths_absolute(&mut graph);
+        }
+        return write_chart(args, &graph);
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Returns the recipe of a command without an input.
+fn recipe_of_source(args: &DrawArgs) -> Result<Recipe> {
     let trace_only_options = [
         ("--trace-id", args.trace_id.is_some()),
         ("--service", !args.service.is_empty()),
@@ -61,40 +99,7 @@ pub(super) fn draw(args: &DrawArgs, input_options: &InputOptions) -> Result<Exit
     if !recipe.is_call_flow() {
         reject_chart_options(args, if args.all_calls { "--all-calls" } else { "a whole source" })?;
     }
-
-    let mut loader = Loader::new(input_options, args.verbose);
-    if let Some(path) = &args.save_recipe {
-        return recipes::save(args, &mut loader, recipe, path).map(|()| ExitCode::SUCCESS);
-    }
-
-    let model = loader.model(&recipe)?;
-    for root in &args.root {
-        if let roots @ [first, second, ..] = &Vec::from_iter(model.definitions(root))[..] {
-            note!(
-                "--root matches {} functions; to choose one, add its type or module, as in {first} or {second}",
-                roots.len()
-            );
-        }
-    }
-
-    if args.outline {
-        recipes::print_outline(&mut loader, &recipe)?;
-    } else if let Some(by) = args.by.filter(|_| args.json) {
-        loader.report(None);
-        output::json(serde_json::to_string_pretty(&model.graph().parts(by.kind(args.depth)))?);
-    } else {
-        let mut graph = if recipe.is_call_flow() {
-            call_flow(&mut loader, &recipe)?
-        } else {
-            loader.overview(&recipe)?
-        };
-        loader.add_times(&recipe, &mut graph)?;
-        if recipe.source_url.as_deref().is_some_and(is_editor_link) {
-            make_paths_absolute(&mut graph);
-        }
-        return write_chart(args, &graph);
-    }
-    Ok(ExitCode::SUCCESS)
+    Ok(recipe)
 }
 
 fn make_paths_absolute(graph: &mut FlowGraph) {
@@ -134,13 +139,34 @@ pub(super) fn save_recipe_of_spans(
     input_options: &InputOptions,
     path: &Path,
 ) -> Result<ExitCode> {
+    let recipe = recipe_of_inputs(args, "--save-recipe")?;
+    recipes::save(args, &mut Loader::new(input_options, args.verbose), recipe, path)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Prints the call tree of the spans of the input as JSON.
+pub(super) fn print_outline_of_spans(
+    args: &DrawArgs,
+    input_options: &InputOptions,
+) -> Result<ExitCode> {
+    let recipe = recipe_of_inputs(args, "--outline --json")?;
+    Loader::new(input_options, args.verbose).print_outline_as_json(&recipe)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Returns the recipe that draws what the command does. `option` is the one that needs it.
+pub(super) fn recipe_of_inputs(args: &DrawArgs, option: &str) -> Result<Recipe> {
+    if args.inputs().is_empty() && !args.source.is_empty() {
+        return recipe_of_source(args);
+    }
+
     let ([input], None, []) = (args.inputs(), &args.trace_id, &args.service[..]) else {
-        bail!(Usage(
-            "--save-recipe: a recipe draws one file or directory, without --trace-id and --service; \
+        bail!(Usage(format!(
+            "{option}: a recipe draws one file or directory, without --trace-id and --service; \
              `raftlens convert` saves a selection"
-                .to_owned()
-        ));
+        )));
     };
+    reject_code_options(args)?;
 
     let mut recipe = recipe(args);
     recipe.trace = Some(input.clone());
@@ -148,8 +174,7 @@ pub(super) fn save_recipe_of_spans(
         recipe.all_calls |= args.style == Some(StyleArg::Map);
         recipe.style = Some("spans".to_owned());
     }
-    recipes::save(args, &mut Loader::new(input_options, args.verbose), recipe, path)?;
-    Ok(ExitCode::SUCCESS)
+    Ok(recipe)
 }
 
 /// Returns the options as a recipe.

@@ -6,6 +6,7 @@ use raftlens_viz::{CallFlowError, FlowGraph, FromTraceError};
 
 use super::DrawArgs;
 use crate::input::generated_charts::{self, GeneratedChart};
+use crate::output::note;
 
 /// Returns the generated chart that `--chart` names, if it names no other.
 pub(super) fn find(args: &DrawArgs) -> Result<Option<GeneratedChart>> {
@@ -20,8 +21,12 @@ pub(super) fn draw(args: &DrawArgs, traces: &TraceSet) -> Result<Option<FlowGrap
 
     (chart.edits.omits_times, chart.edits.omits_counts) = (false, false);
     chart.title = args.picture.appearance.title.clone().or(chart.title);
+    let name = chart.name.clone();
     match chart.draw(traces) {
-        Err(CallFlowError::Spans(FromTraceError::RootNotFound { .. })) => Ok(None),
+        Err(CallFlowError::Spans(FromTraceError::RootNotFound { root, .. })) => {
+            note!("{name}: no span of this run is {root}, where the chart starts");
+            Ok(None)
+        }
         graph => Ok(Some(graph?)),
     }
 }

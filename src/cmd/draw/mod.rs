@@ -1,5 +1,7 @@
 //! `raftlens draw`: a trace file or Rust source becomes a call-flow chart, and a DOT file is rendered.
 
+#[cfg(all(feature = "net", feature = "source"))]
+mod editor;
 #[cfg(feature = "source")]
 mod from_log;
 #[cfg_attr(not(feature = "source"), path = "without_source.rs")]
@@ -20,7 +22,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context as _, Result, ensure};
-use clap::Args;
+use clap::{ArgGroup, Args};
 use raftlens_analysis::internal::prepare::{Wanted, defects};
 use raftlens_analysis::internal::results::figures;
 use raftlens_graph::internal::CollapseOptions;
@@ -61,6 +63,7 @@ enum StyleArg {
 
 /// Arguments of `raftlens draw`.
 #[derive(Debug, Args)]
+#[command(group(ArgGroup::new("listing").args(["by", "outline"]).multiple(true)))]
 pub(crate) struct DrawArgs {
     /// Traces, logs, a backend URL, one DOT chart, or chart recipes. Recipes are in TOML files, in
     /// Markdown files, or in a directory of those.
@@ -98,6 +101,12 @@ pub(crate) struct DrawArgs {
     /// List the steps as text instead, with the names that --show, --hide and --root take.
     #[arg(long, conflicts_with_all = ["output", "format", "sequence"], help_heading = help::IN_BOTH)]
     outline: bool,
+    /// Pick the steps in a browser. It edits a recipe: the input, that of --save-recipe, or a new one named after the root.
+    #[arg(long, conflicts_with_all = ["output", "format", "outline", "chart", "json", "previous", "sequence"], help_heading = help::IN_BOTH)]
+    edit: bool,
+    /// With --edit, do not open the browser.
+    #[arg(long, requires = "edit", hide_short_help = true, help_heading = help::IN_BOTH)]
+    no_open: bool,
     /// Save this command as a recipe, FILE.toml. Without -o, its chart is written to FILE.svg.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["chart", "json", "previous", "outline", "sequence"], help_heading = help::IN_BOTH)]
     save_recipe: Option<PathBuf>,
@@ -150,8 +159,8 @@ pub(crate) struct DrawArgs {
     /// source with too many functions for one chart.
     #[arg(long, value_name = "PART", requires = "source", conflicts_with_all = ["root", "chart"], help_heading = help::IN_SOURCE)]
     by: Option<from_source::PartArg>,
-    /// With --by, print the dependencies as JSON instead.
-    #[arg(long, requires = "by", help_heading = help::IN_SOURCE)]
+    /// Print the steps of --outline, or the dependencies of --by, as JSON.
+    #[arg(long, requires = "listing", help_heading = help::IN_BOTH)]
     json: bool,
     /// A hand-written chart: DOT, Mermaid, Markdown, a directory of DOT files, or the name of a built-in chart:
     /// async_snapshot, router_send, inspect, read_local, read_index, apply_reads, renew_lease, transfer_leader
@@ -259,6 +268,12 @@ impl DrawArgs {
 
 pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitCode> {
     match Request::parse(args)? {
+        #[cfg(all(feature = "net", feature = "source"))]
+        Request::Editor => editor::run(args, input_options),
+        #[cfg(not(all(feature = "net", feature = "source")))]
+        Request::Editor => {
+            Err(crate::args::without::missing(if cfg!(feature = "net") { "source" } else { "net" }))
+        }
         Request::Sequence => sequence::draw(args, input_options),
         Request::WrittenCharts => written::draw(args, input_options),
         Request::Source => from_source::draw(args, input_options),
@@ -266,6 +281,9 @@ pub(crate) fn run(args: &DrawArgs, input_options: &InputOptions) -> Result<ExitC
         Request::Dot => draw_dot(args),
         Request::SaveRecipeOfSpans(path) => {
             from_source::save_recipe_of_spans(args, input_options, path)
+        }
+        Request::OutlineOfSpans if args.json => {
+            from_source::print_outline_of_spans(args, input_options)
         }
         Request::OutlineOfSpans => outline::print(args, input_options),
         Request::Spans(charts) => draw_spans(args, &charts, input_options),

@@ -60,8 +60,9 @@ pub(super) fn draw_pages(
     for page in pages {
         for block in &page.blocks {
             let Some(recipe) = failures.record(page.recipe(block)) else { continue };
-            failures
-                .record(print_outline(&mut loader, &recipe).with_context(|| page.place(block, 0)));
+            failures.record(
+                print_outline(args, &mut loader, &recipe).with_context(|| page.place(block, 0)),
+            );
         }
     }
     failures.finish()?;
@@ -69,7 +70,7 @@ pub(super) fn draw_pages(
 }
 
 /// Fails if an option would make the picture differ from its recipe.
-fn reject_options(args: &DrawArgs) -> Result<()> {
+pub(super) fn reject_options(args: &DrawArgs) -> Result<()> {
     let given = from_source::recipe(args);
     if let Some(line) = given.to_toml()?.lines().next() {
         bail!(Usage(format!("a recipe takes no such option; add this line to it: {line}")));
@@ -117,7 +118,7 @@ fn draw(
 
     let mut failures = Failures::default();
     for page in pages {
-        let linked = page.with_images();
+        let linked = page.with_images(|_| true);
         for (block, linked_block) in page.blocks.iter().zip(&linked.blocks) {
             let Some(chart) = failures.record(Chart::new(loader, page, block)) else { continue };
             failures.record(files.add_picture(loader, chart, linked.picture(linked_block)));
@@ -134,6 +135,20 @@ fn draw(
     Ok(())
 }
 
+/// Fails if the recipe of a command could not be drawn again from the file `path`.
+pub(super) fn check_new_recipe(recipe: &Recipe, path: &Path) -> Result<()> {
+    let name = path.display();
+    ensure!(
+        path.extension().is_some_and(|extension| extension == "toml"),
+        Usage(format!("--save-recipe {name}: the name must end in .toml"))
+    );
+    ensure!(
+        recipe.trace.as_ref().is_none_or(|trace| Path::new(trace).exists()),
+        Usage("the trace of a recipe must be a file; `raftlens convert` saves the traces of a backend".to_owned())
+    );
+    Ok(())
+}
+
 /// Writes the recipe of a command to `path`, and draws it.
 pub(super) fn save(
     args: &DrawArgs,
@@ -142,14 +157,7 @@ pub(super) fn save(
     path: &Path,
 ) -> Result<()> {
     let name = path.display();
-    ensure!(
-        path.extension().is_some_and(|extension| extension == "toml"),
-        Usage(format!("--save-recipe {name}: the name must end in .toml"))
-    );
-    ensure!(
-        recipe.trace.as_ref().is_none_or(|trace| Path::new(trace).exists()),
-        Usage("--save-recipe: the trace must be a file; `raftlens convert` saves the traces of a backend".to_owned())
-    );
+    check_new_recipe(&recipe, path)?;
     if path.exists() {
         let old = std::fs::read_to_string(path).with_context(|| format!("cannot open {name}"))?;
         let saved = Recipe::parse(&old).ok().and_then(|recipe| recipe.to_toml().ok());
@@ -166,7 +174,14 @@ pub(super) fn save(
     draw(args, loader, &[page], files)
 }
 
-pub(super) fn print_outline(loader: &mut Loader<'_>, recipe: &Recipe) -> Result<()> {
+pub(super) fn print_outline(
+    args: &DrawArgs,
+    loader: &mut Loader<'_>,
+    recipe: &Recipe,
+) -> Result<()> {
+    if args.json {
+        return loader.print_outline_as_json(recipe);
+    }
     ensure!(
         !recipe.is_of_spans(),
         "--outline: this recipe draws spans; pass its trace instead, as in `raftlens draw {} --outline`",

@@ -10,6 +10,8 @@ use crate::input::charts;
 
 /// What to draw.
 pub(super) enum Request<'a> {
+    /// Any recipe, in the editor.
+    Editor,
     /// One request as a sequence diagram.
     Sequence,
     /// Hand-written charts, with the figures of a trace or checked against a source.
@@ -27,13 +29,19 @@ pub(super) enum Request<'a> {
 
 impl Request<'_> {
     pub(super) fn parse(args: &DrawArgs) -> Result<Request<'_>> {
-        misplaced::check(args)?;
+        // The editor takes `page.md:12`, which is no file.
+        if !args.edit {
+            misplaced::check(args)?;
+        }
         let is_of_source = !args.source.is_empty() && args.inputs().is_empty();
         ensure!(
             args.root.len() < 2 || is_of_source && !args.all_calls,
             Usage("--root: only a call flow of --source alone has several roots".to_owned())
         );
 
+        if args.edit {
+            return Ok(Request::Editor);
+        }
         if args.sequence {
             return Ok(Request::Sequence);
         }

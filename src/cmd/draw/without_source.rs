@@ -58,3 +58,7 @@ pub(super) fn draw_pages(args: &DrawArgs, _: &[Page], options: &InputOptions) ->
 pub(super) fn is_asked(args: &DrawArgs) -> bool {
     !args.chart.is_empty() && (!args.source.is_empty() || args.trace.is_some())
 }
+
+pub(super) fn print_outline_of_spans(args: &DrawArgs, options: &InputOptions) -> Result<ExitCode> {
+    draw(args, options)
+}

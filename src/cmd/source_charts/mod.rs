@@ -1,6 +1,7 @@
 //! Builds the chart of a recipe, whether it comes from a file or from the options of `draw`.
 
 mod call_graph;
+pub(crate) mod outline;
 pub(crate) mod page;
 pub(crate) mod parts;
 pub(crate) mod paths;
@@ -100,6 +101,12 @@ impl<'a> Loader<'a> {
         recipe: &Recipe,
         source: Option<SpanSource>,
     ) -> Result<Result<FlowGraph, CallFlowError>> {
+        let ChartSpans { traces, analysis } = self.spans(recipe)?;
+        let flow = CallFlow::of_program(traces, analysis.as_ref(), &span_options(recipe, source));
+        Ok(flow.map(|flow| flow.graph))
+    }
+
+    fn spans(&mut self, recipe: &Recipe) -> Result<&ChartSpans> {
         let name = recipe.trace.clone().unwrap_or_default();
         if !self.spans.contains_key(&name) {
             let mut traces = input::read(&name, self.input_options)?;
@@ -107,17 +114,20 @@ impl<'a> Loader<'a> {
             let options = self.input_options.analysis(Retain::Requests);
             self.spans.insert(name.clone(), ChartSpans::new(traces, &options));
         }
+        Ok(&self.spans[&name])
+    }
 
-        let mut options = raftlens_viz::CallFlowOptions::default();
-        options.spans.root.clone_from(&recipe.root);
-        options.title.clone_from(&recipe.title);
-        (options.max_nodes, options.max_depth) = (recipe.max_nodes, recipe.depth);
-        options.expand.clone_from(&recipe.expand);
-        (options.edits, options.source) = (recipe.edits(), source);
-        options.draws_calls = true;
-
-        let ChartSpans { traces, analysis } = &self.spans[&name];
-        Ok(CallFlow::of_program(traces, analysis.as_ref(), &options).map(|flow| flow.graph))
+    /// Reads the source and the spans of a recipe, and reports what is wrong with them.
+    pub(crate) fn read_inputs(&mut self, recipe: &Recipe) -> Result<()> {
+        if !recipe.source.is_empty() {
+            self.model(recipe)?;
+            self.report(None);
+        }
+        match &recipe.trace {
+            Some(_) if recipe.is_of_spans() => self.spans(recipe).map(drop),
+            Some(trace) => self.trace(trace).map(drop),
+            None => Ok(()),
+        }
     }
 
     /// Returns the recipe with the root that its trace implies, if it names none.
@@ -167,6 +177,17 @@ impl<'a> Loader<'a> {
         }
         Ok(())
     }
+}
+
+fn span_options(recipe: &Recipe, source: Option<SpanSource>) -> raftlens_viz::CallFlowOptions {
+    let mut options = raftlens_viz::CallFlowOptions::default();
+    options.spans.root.clone_from(&recipe.root);
+    options.title.clone_from(&recipe.title);
+    (options.max_nodes, options.max_depth) = (recipe.max_nodes, recipe.depth);
+    options.expand.clone_from(&recipe.expand);
+    (options.edits, options.source) = (recipe.edits(), source);
+    options.draws_calls = true;
+    options
 }
 
 /// Returns the title of a chart. That of a part does not name the source, whose directory differs

@@ -165,12 +165,16 @@ impl Page {
         block.image.as_ref().map(|image| self.path.with_file_name(&image.path))
     }
 
-    /// Returns the page with an image after each valid recipe that has none.
-    pub(crate) fn with_images(&self) -> Page {
+    /// Returns the page with an image after each valid recipe that has none, and whose index `is_chosen`.
+    pub(crate) fn with_images(&self, is_chosen: impl Fn(usize) -> bool) -> Page {
         let stem = file_name(&self.path.file_stem().unwrap_or_default().to_string_lossy());
         let newline = if self.text.contains("\r\n") { "\r\n" } else { "\n" };
         let mut text = self.text.clone();
-        for block in self.blocks.iter().filter(|block| self.picture(block).is_none()) {
+        for (index, block) in self.blocks.iter().enumerate() {
+            if !is_chosen(index) || self.picture(block).is_some() {
+                continue;
+            }
+
             // Drawing the recipe reports its error.
             let Ok(recipe) = self.recipe(block) else { continue };
             let subject =
@@ -192,6 +196,22 @@ impl Page {
             text.insert_str(block.range.end + text.len() - self.text.len(), &image);
         }
         self.with_text(text)
+    }
+
+    /// Returns the page with any other text in place of a recipe.
+    pub(crate) fn with_new_recipe(&self, index: usize, new: &str) -> Page {
+        let block = &self.blocks[index];
+        let newline = if self.text.contains("\r\n") { "\r\n" } else { "\n" };
+        let new_lines = new.lines().map(|line| match line.is_empty() {
+            true => format!("{}{newline}", block.prefix.trim_end()),
+            false => format!("{}{line}{newline}", block.prefix),
+        });
+
+        let mut lines: Vec<String> = self.text.split_inclusive('\n').map(str::to_owned).collect();
+        let first = block.first_line - 1;
+        let count = if self.is_toml() { lines.len() } else { block.text.lines().count() };
+        lines.splice(first..lines.len().min(first + count), new_lines);
+        self.with_text(lines.concat())
     }
 
     /// Returns the page with another text of one recipe, which has as many lines.

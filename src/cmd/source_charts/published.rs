@@ -8,8 +8,9 @@ use anyhow::{Context as _, Result, anyhow, bail};
 use percent_encoding::percent_decode_str;
 use raftlens_callgraph::internal::recipe;
 use raftlens_callgraph::internal::recipe::{Block, Recipe, Snapshot};
+use raftlens_render::internal::{Geometry, draw_with_geometry};
 use raftlens_viz::from_source::CallFlowError;
-use raftlens_viz::{FlowGraph, Heat};
+use raftlens_viz::{DrawOptions, FlowGraph, Heat};
 
 use super::page::Page;
 use super::{Loader, choice, paths};
@@ -25,6 +26,13 @@ pub(crate) struct Chart<'a> {
     pub(crate) snapshot: Snapshot,
     heat: Heat,
     pub(crate) picture: PictureArgs,
+}
+
+/// The picture of a recipe, for the editor.
+pub(crate) struct Preview {
+    pub(crate) graph: FlowGraph,
+    pub(crate) svg: String,
+    pub(crate) geometry: Option<Geometry>,
 }
 
 impl<'a> Chart<'a> {
@@ -46,10 +54,11 @@ impl<'a> Chart<'a> {
         let aspect = recipe.aspect.map(|aspect| parse_aspect(&aspect.to_string())).transpose();
         appearance.aspect = aspect.map_err(anyhow::Error::msg).with_context(at("aspect"))?;
 
-        let (graph, snapshot) = match recipe.is_of_spans() {
+        let (mut graph, snapshot) = match recipe.is_of_spans() {
             true => chart_of_spans(loader, &recipe, page, block)?,
             false => chart_of_source(loader, &recipe, page, block)?,
         };
+        graph.annotations.omits_legend = recipe.footer == Some(false);
         let heat = heat.map_or(Heat::None, Heat::from);
         Ok(Chart { page, block, recipe, graph, snapshot, heat, picture })
     }
@@ -70,6 +79,26 @@ impl<'a> Chart<'a> {
     /// recipe that has none.
     pub(crate) fn render(
         mut self,
+        loader: &mut Loader<'_>,
+        directory: &Path,
+        source_url: Option<&str>,
+    ) -> Result<Vec<u8>> {
+        self.encode(loader, directory, source_url)
+    }
+
+    /// Returns the same picture, with the positions of its nodes.
+    pub(crate) fn preview(mut self, loader: &mut Loader<'_>, directory: &Path) -> Result<Preview> {
+        let svg = String::from_utf8(self.encode(loader, directory, None)?)?;
+
+        // A recipe may ask for another engine, direction or aspect ratio.
+        let source_url = self.picture.appearance.source_url;
+        let options = DrawOptions { source_url, heat: self.heat, ..DrawOptions::default() };
+        let (placed_svg, geometry) = draw_with_geometry(&self.graph, &options)?;
+        Ok(Preview { geometry: (placed_svg == svg).then_some(geometry), svg, graph: self.graph })
+    }
+
+    fn encode(
+        &mut self,
         loader: &mut Loader<'_>,
         directory: &Path,
         source_url: Option<&str>,
@@ -100,8 +129,9 @@ impl<'a> Chart<'a> {
         // A chart of spans has warned of that itself.
         let is_too_wide = |width: &f64| *width > widest && !self.recipe.is_of_spans();
         if let Some(width) = svg_width(&bytes).filter(is_too_wide) {
+            let layout = if self.recipe.columns { "indent it, or " } else { "" };
             note!(
-                "{}: the chart is {width:.0} px wide, so its text shrinks in a column of {limit}; draw fewer levels or nodes",
+                "{}: the chart is {width:.0} px wide, so its text shrinks in a column of {limit}; {layout}draw fewer levels or nodes",
                 self.page.place(self.block, 0)
             );
         }

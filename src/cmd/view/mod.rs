@@ -1,11 +1,10 @@
 //! `raftlens view`: a web page with all requests, the causes of slow ones, and each one's trace.
 //!
-//! `serve.rs` runs the page, `server.rs` is the HTTP server, `guard.rs` does access control, `metrics.rs`
+//! `serve.rs` runs the page, `server.rs` has its routes, `metrics.rs`
 //! has the page for time series, `live.rs` feeds in received spans,
 //! `open_traces.rs` assembles traces, and `settled_traces.rs` handles late
 //! spans.
 
-mod guard;
 mod live;
 mod metrics;
 mod open_traces;
@@ -26,9 +25,9 @@ use raftlens_viz::page::{CountedRequests, MetricsPage, Page};
 
 use crate::args::help;
 use crate::cmd::Usage;
+use crate::cmd::page_server::{Access, ServeOptions};
 use crate::cmd::slow::database;
 use crate::cmd::view::metrics::MetricsSource;
-use crate::cmd::view::serve::ServeOptions;
 use crate::input::analysis_args::{AnalysisArgs, check_selection, is_unrestricted};
 use crate::input::backend::{is_database, with_scheme};
 use crate::input::input_options::InputOptions;
@@ -72,7 +71,8 @@ pub(crate) struct ViewArgs {
 }
 
 pub(crate) fn run(args: &ViewArgs, options: &InputOptions) -> Result<ExitCode> {
-    let serve_options = ServeOptions { address: args.serve, opens_browser: !args.no_open };
+    let serve_options =
+        ServeOptions { address: args.serve, opens_browser: !args.no_open, access: Access::Local };
     if let Some(listen) = &args.listen {
         let listen: Listen = listen.parse().map_err(|error| Usage(format!("--listen {error}")))?;
         let mut page = Page::live("live");

@@ -4,21 +4,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use axum::Router;
 use axum::body::Bytes;
-use axum::extract::{Query, Request, State};
+use axum::extract::{Query, State};
 use axum::http::StatusCode;
-use axum::http::header::{
-    CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY, CONTENT_TYPE, REFERRER_POLICY,
-    X_CONTENT_TYPE_OPTIONS,
-};
-use axum::middleware::{self, Next};
+use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{Html, IntoResponse as _, Response};
 use axum::routing::{MethodRouter, get};
-use raftlens_net::internal::receiver::Connections;
 use raftlens_viz::page::{METRICS_SHELL, Page, SHELL};
 use serde::Deserialize;
-use tokio::net::TcpListener;
 
-use super::guard::Guard;
 use super::metrics::MetricsSource;
 use super::serve::Shared;
 use crate::output::{MAX_PAGE_BYTES, redaction};
@@ -52,15 +45,10 @@ struct Call<'a> {
     query: Parameters,
 }
 
-/// Serves the page until cancelled.
-pub(super) async fn serve(
-    listener: TcpListener,
-    page: Shared,
-    metrics: Option<MetricsSource>,
-    guard: Guard,
-) {
+/// Returns the routes of a page, or of that of `metrics`.
+pub(super) fn routes(page: Shared, metrics: Option<MetricsSource>) -> Router {
     let shell = if metrics.is_some() { METRICS_SHELL } else { SHELL };
-    let router = Router::new()
+    Router::new()
         .route("/", get(Html(shell)))
         .route("/api/metrics", route(|call| call.metrics()))
         .route(
@@ -74,11 +62,7 @@ pub(super) async fn serve(
         .route("/api/incident", route(|call| call.incident()))
         .route("/api/timeline", route(|call| json_if_found(call.page.timeline(&call.query.id))))
         .route("/report.html", route(|call| call.file()))
-        .layer(middleware::from_fn_with_state(Arc::new(guard), protect))
-        .with_state(Arc::new(Server { page, metrics, cache: Mutex::default() }));
-
-    let (connections, _stop) = Connections::new();
-    connections.serve(listener, router).await;
+        .with_state(Arc::new(Server { page, metrics, cache: Mutex::default() }))
 }
 
 /// Makes a route of a function. Serializing a large page is slow, and must not block other requests.
@@ -90,22 +74,6 @@ fn route(respond: fn(&Call<'_>) -> Response) -> MethodRouter<Arc<Server>> {
         });
         response.await.unwrap_or_else(|_| StatusCode::INTERNAL_SERVER_ERROR.into_response())
     })
-}
-
-async fn protect(State(guard): State<Arc<Guard>>, request: Request, next: Next) -> Response {
-    let response = match guard.check(request.uri(), request.headers()) {
-        Ok(()) => next.run(request).await,
-        Err(denial) => denial.into_response(),
-    };
-
-    // The page carries its own CSP; this header also forbids framing.
-    let headers = [
-        (CONTENT_SECURITY_POLICY, "frame-ancestors 'none'"),
-        (X_CONTENT_TYPE_OPTIONS, "nosniff"),
-        (REFERRER_POLICY, "no-referrer"),
-        (CACHE_CONTROL, "no-store"),
-    ];
-    (headers, response).into_response()
 }
 
 impl Call<'_> {

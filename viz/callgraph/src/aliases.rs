@@ -12,6 +12,9 @@ use super::{SourceGraph, flow};
 /// Maximum number of paths that one name is rewritten to; glob imports can form cycles.
 const MAX_REWRITES: usize = 256;
 
+/// In place of a trait, it chooses the method that implements none.
+pub(crate) const INHERENT: &str = "inherent";
+
 /// Whether `path` ends with the whole segments of `suffix`.
 pub(crate) fn ends_with(path: &str, suffix: &str) -> bool {
     path.strip_suffix(suffix).is_some_and(|start| start.is_empty() || start.ends_with("::"))
@@ -47,6 +50,7 @@ pub fn find_functions(graph: &SourceGraph, outlines: &Outlines, name: &str) -> V
         let (function, condition) =
             (&graph.functions[*index], outlines.functions[*index].condition);
         function.of_trait.as_deref() == trait_name
+            || choice == INHERENT && function.of_trait.is_none()
             || choice == format!("line {}", function.line)
             || condition.is_some_and(|id| outlines.conditions[id].text == choice)
     });

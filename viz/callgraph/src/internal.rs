@@ -5,7 +5,7 @@ pub use crate::call_flow::comments::SourceText;
 
 pub mod recipe {
     pub use crate::call_flow::recipe::{
-        Block, Change, Recipe, Snapshot, SnapshotChangeKind, blocks, line_of_error, line_of_key,
-        line_of_name, renamed, repaired,
+        Block, Change, Recipe, RecipeText, Snapshot, SnapshotChangeKind, blocks, line_of_error,
+        line_of_key, line_of_name, renamed, repaired,
     };
 }

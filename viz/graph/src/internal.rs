@@ -18,6 +18,14 @@ pub mod outline {
     pub use crate::call_tree::outline::{Row, write};
 }
 
+pub mod picker {
+    pub use crate::call_tree::picker::{
+        CallOutline, MAX_MATCHES, MAX_ROUTES, Match, OutlineStep, PickError, Picks, Presence,
+        SourceLines, StepFigures, match_rank,
+    };
+    pub use crate::from_spans::SpanOutline;
+}
+
 pub mod select {
     pub use crate::call_tree::select::{Frontier, Ranked, fill, largest};
 }

@@ -2,11 +2,21 @@
 
 import assert from "node:assert/strict";
 import { readFileSync, statSync } from "node:fs";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { shop } from "./shop.ts";
-import { drag, file, folder, leave, raftlens, type Served, serve, text, visit } from "./visitor.ts";
+import {
+  drag,
+  file,
+  folder,
+  leave,
+  raftlens,
+  type Served,
+  serve,
+  text,
+  violations,
+  visit,
+} from "./visitor.ts";
 
 let traces = "";
 let served: Served;
@@ -179,7 +189,6 @@ test("a saved page opens from disk without a network, and is the same", async ()
 });
 
 test("nothing is out of reach of a keyboard or a screen reader, light or dark", async () => {
-  const axe = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
   for (const colorScheme of ["light", "dark"] as const) {
     for (const address of [
       "",
@@ -201,15 +210,7 @@ test("nothing is out of reach of a keyboard or a screen reader, light or dark", 
         await page.click("text=Processes");
         await page.waitForSelector(".request .lane");
       }
-      await page.addScriptTag({ path: axe });
-      const found = await page.evaluate(async () => {
-        const { axe } = window as unknown as {
-          axe: { run: () => Promise<{ violations: { id: string; nodes: { html: string }[] }[] }> };
-        };
-        const { violations } = await axe.run();
-        return violations.map((it) => `${it.id}: ${it.nodes[0]?.html.slice(0, 200)}`);
-      });
-      assert.deepEqual(found, [], `${colorScheme} ${address}`);
+      assert.deepEqual(await violations(page), [], `${colorScheme} ${address}`);
       assert.deepEqual(faults, []);
     }
   }

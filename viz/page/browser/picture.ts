@@ -1,12 +1,13 @@
 /**
- * Draws pictures of the page: `npm run picture` the one in docs/, of the demonstration in out/;
+ * Draws pictures of the pages: `npm run picture` those in docs/, of the editor and of the
+ * demonstration in out/;
  * `npm run picture -- INPUT FOLDER` one of each part, light, dark and on a phone. RAFTLENS names the
  * command.
  */
 
 import { join } from "node:path";
 import type { BrowserContextOptions, Page } from "playwright-core";
-import { leave, openPage, serve } from "./visitor.ts";
+import { edit, leave, openPage, serve } from "./visitor.ts";
 
 const [, , input = "../../out/traces.otlp.jsonl", folder] = process.argv;
 const DESKTOP = { width: 1440, height: 800 };
@@ -63,6 +64,15 @@ if (folder) {
   const { page } = await openPage(served.url, LOOKS.light);
   await page.waitForSelector(".example img");
   await draw(page, "../../docs/view.png");
+
+  process.chdir("../..");
+  const steps =
+    "--show=Peer::inspect,Lease::inspect,read_local > invoke_read,RawNode::read_index,push_back";
+  const editor = await edit("--source=core/src", "--root=Peer::propose", "--notes=off", steps);
+  const edited = (await openPage(editor.url, LOOKS.light)).page;
+  await edited.click('.box[aria-label$="inspect_lease"]');
+  await edited.waitForSelector(".step");
+  await draw(edited, "docs/editor.png");
 }
 served.end();
 await leave();

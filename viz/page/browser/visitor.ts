@@ -2,6 +2,7 @@
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -39,8 +40,16 @@ export interface Served {
 const children: ChildProcess[] = [];
 
 /** Serves a page until `end`, or until the tests are over. */
-export async function serve(...args: string[]): Promise<Served> {
-  const words = ["view", "--serve", "127.0.0.1:0", "--no-open", ...args];
+export function serve(...args: string[]): Promise<Served> {
+  return start(["view", "--serve", "127.0.0.1:0", "--no-open", ...args]);
+}
+
+/** As `serve`, for the editor of a chart. */
+export function edit(...args: string[]): Promise<Served> {
+  return start(["draw", "--edit", "--no-open", ...args]);
+}
+
+async function start(words: string[]): Promise<Served> {
   const child: ChildProcess = spawn(RAFTLENS, words, { stdio: ["ignore", "pipe", "inherit"] });
   children.push(child);
   const exited = new Promise((resolve) => child.once("exit", resolve));
@@ -118,6 +127,18 @@ export async function openPage(
 /** What a reader sees, without what only machines read. */
 export async function text(page: Page, selector: string): Promise<string> {
   return (await page.locator(selector).first().innerText()).replace(/\s+/g, " ").trim();
+}
+
+/** What axe finds out of reach of a keyboard or a screen reader. */
+export async function violations(page: Page): Promise<string[]> {
+  await page.addScriptTag({ path: createRequire(import.meta.url).resolve("axe-core/axe.min.js") });
+  return page.evaluate(async () => {
+    const { axe } = window as unknown as {
+      axe: { run: () => Promise<{ violations: { id: string; nodes: { html: string }[] }[] }> };
+    };
+    const { violations } = await axe.run();
+    return violations.map((it) => `${it.id}: ${it.nodes[0]?.html.slice(0, 200)}`);
+  });
 }
 
 /** The address after the last action. `page.url()` is a copy, which an event updates later. */

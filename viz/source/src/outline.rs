@@ -96,6 +96,8 @@ pub struct Outline {
     pub condition: Option<ConditionId>,
     /// Whether the default build lacks the function.
     pub is_in_other_build: bool,
+    /// Whether it passes on a parameter that is a closure, or stores that.
+    pub forwards_closure: bool,
     /// Whether the body has an `.await`.
     pub awaits: bool,
     /// Whether the body receives from a channel, whatever its item type.
@@ -378,6 +380,20 @@ pub struct Boundary {
     pub is_unresolved: bool,
     /// For a method of either end of a channel: the type of its items, if that is known.
     pub channel: Option<String>,
+}
+
+/// The name of the step that awaits a value, such as a reply or the handle of a task, and not a call.
+pub(crate) const AWAIT: &str = "await";
+
+impl Boundary {
+    /// Whether it waits for a reply, a join or a notification. `join` of a path or of strings has an argument.
+    pub fn is_wait(&self) -> bool {
+        match self.name.as_str() {
+            AWAIT => true,
+            "join" | "join_next" | "notified" => self.is_method && !self.has_arguments,
+            _ => false,
+        }
+    }
 }
 
 /// A range of source text, as lines from 1 and columns in characters from 0.

@@ -143,6 +143,28 @@ pub(super) fn signature(
     }
 }
 
+/// Whether a function takes a closure that it cannot keep or send: one without `Send` or a lifetime among its bounds.
+pub(crate) fn borrows_closure(signature: &syn::Signature) -> bool {
+    #[derive(Default)]
+    struct Bounds {
+        has_closure: bool,
+        has_other: bool,
+    }
+
+    impl syn::visit::Visit<'_> for Bounds {
+        fn visit_type_param_bound(&mut self, bound: &syn::TypeParamBound) {
+            let syn::TypeParamBound::Trait(bound) = bound else { return self.has_other = true };
+            let is_named = |name| bound.path.segments.last().is_some_and(|it| it.ident == name);
+            self.has_closure |= ["Fn", "FnMut", "FnOnce"].into_iter().any(is_named);
+            self.has_other |= is_named("Send") || is_named("Future");
+        }
+    }
+
+    let mut bounds = Bounds::default();
+    syn::visit::Visit::visit_signature(&mut bounds, signature);
+    bounds.has_closure && !bounds.has_other
+}
+
 fn takes_self_by_value(signature: &syn::Signature) -> bool {
     signature.receiver().is_some_and(|receiver| matches!(receiver.kind, syn::ReceiverKind::Value))
 }

@@ -9,6 +9,7 @@
 mod difference;
 mod distribution;
 mod finding;
+mod outline;
 mod own_nodes;
 mod program;
 pub(crate) mod read_budget;
@@ -21,6 +22,7 @@ mod streamed;
 #[cfg(test)]
 mod tests;
 
+pub use outline::with_span_outline;
 pub use program::ProgramFlow;
 use raftlens_analysis::internal::attribution::{Attribution, assemble, is_read, is_write};
 use raftlens_graph::internal::{

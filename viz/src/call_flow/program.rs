@@ -18,6 +18,7 @@ use raftlens_tracer::analysis::Analysis;
 use raftlens_tracer::model::conventions::FUNCTION;
 use raftlens_tracer::model::{Span, TraceSet};
 
+use super::outline::ChartOfCalls;
 use super::read_calls::Reads;
 use super::read_map::ReadMap;
 use super::{
@@ -42,56 +43,70 @@ impl CallFlow {
             return options.collapse(&tree.fold(&assembly, &contexts).select(&options.spans)?);
         }
 
-        // A store without reads has the map of its writes.
-        let mut reads = store_requests(traces, &scope, false);
-        if reads.is_empty() && !options.asks_for_calls() {
-            reads = store_requests(traces, &scope, true);
-        }
-
-        let mut unknown_step = None;
-        if let Some(analysis) = analysis.filter(|_| !reads.is_empty() && options.source.is_none()) {
-            let (assembly, waits) = (assemble(traces), retained_waits(analysis));
-            if let Some(map) =
-                ReadMap::of(&assembly, &reads, &waits, super::UNJUDGED, None, options)
+        if let Some(analysis) = analysis.filter(|_| options.source.is_none()) {
+            let requests = drawn_store_requests(traces, &scope, options);
+            let waits = retained_waits(analysis);
+            if !requests.is_empty()
+                && let Some(map) = ReadMap::of(
+                    &assemble(traces),
+                    &requests,
+                    &waits,
+                    super::UNJUDGED,
+                    None,
+                    options,
+                )
             {
                 return Ok(CallFlow::of_map(map, options, false));
             }
-
-            // A name that is no step of the reads may be that of any other span.
-            if options.asks_for_calls() && draws_reads(&assembly, &reads, None, options) {
-                let mut flow = ProgramFlow::new(options);
-                flow.expect_reads(options);
-
-                let (scope, roots) = (options.scope(traces)?, reads.clone());
-                flow.add_reads(Reads {
-                    assembly: &assembly,
-                    scope,
-                    roots,
-                    waits: &waits,
-                    is_chunk: false,
-                });
-                match flow.chart_of_reads(options) {
-                    Err(error @ CallFlowError::Step(StepError::Unknown { .. })) => {
-                        unknown_step = Some(error)
-                    }
-                    chart => return Ok(finished(chart?, options, Vec::new)),
-                }
-            }
         }
 
-        let mut flow = ProgramFlow::new(options);
-        let contexts = flow.tree.add(&Assembly::new(traces), &scope);
-
-        // Below a later stage, the read itself is not selected.
-        if !reads.is_empty() || options.source.is_some() && traces.spans.iter().any(is_read) {
-            flow.add_stages(traces, &scope, &|at| contexts.get(at));
-        }
-
-        let is_selection = scope.is_selection();
-        let chart = flow.plain_chart(options).map_err(|error| unknown_step.unwrap_or(error))?;
+        let ChartOfCalls { chart, is_of_store, .. } = ChartOfCalls::new(traces, analysis, options)?;
+        let is_selection = is_of_store || scope.is_selection();
         Ok(finished(chart, options, || {
             if is_selection { Vec::new() } else { root_operations(traces) }
         }))
+    }
+}
+
+/// Returns the selected reads. A store without reads has the map of its writes.
+fn drawn_store_requests(
+    traces: &TraceSet,
+    scope: &Scope<'_>,
+    options: &CallFlowOptions,
+) -> Vec<usize> {
+    let reads = store_requests(traces, scope, false);
+    if reads.is_empty() && !options.asks_for_calls() {
+        return store_requests(traces, scope, true);
+    }
+    reads
+}
+
+impl ChartOfCalls {
+    pub(super) fn new(
+        traces: &TraceSet,
+        analysis: Option<&Analysis>,
+        options: &CallFlowOptions,
+    ) -> Result<ChartOfCalls, CallFlowError> {
+        let mut unknown_step = None;
+        if let Some(analysis) = analysis.filter(|_| options.source.is_none())
+            && options.asks_for_calls()
+            && let reads = store_requests(traces, &options.scope(traces)?, false)
+            && !reads.is_empty()
+            && draws_reads(&assemble(traces), &reads, None, options)
+        {
+            let flow = ProgramFlow::of_store(traces, analysis, options)?;
+            match flow.chart_of_reads(options) {
+                // A name that is no step of the reads may be that of any other span.
+                Err(error @ CallFlowError::Step(StepError::Unknown { .. })) => {
+                    unknown_step = Some(error)
+                }
+                chart => return Ok(ChartOfCalls { chart: chart?, flow, is_of_store: true }),
+            }
+        }
+
+        let flow = ProgramFlow::of_all(traces, options)?;
+        let chart = flow.plain_chart(options).map_err(|error| unknown_step.unwrap_or(error))?;
+        Ok(ChartOfCalls { flow, chart, is_of_store: false })
     }
 }
 
@@ -122,6 +137,43 @@ impl ProgramFlow {
             operations: RootOperationSum::default(),
             selection: Err(FromTraceError::Empty),
         }
+    }
+
+    /// Counts only the Raft reads, with their waits.
+    pub(super) fn of_store(
+        traces: &TraceSet,
+        analysis: &Analysis,
+        options: &CallFlowOptions,
+    ) -> Result<ProgramFlow, CallFlowError> {
+        let mut flow = ProgramFlow::new(options);
+        flow.expect_reads(options);
+
+        let scope = options.scope(traces)?;
+        flow.add_reads(Reads {
+            assembly: &assemble(traces),
+            roots: store_requests(traces, &scope, false),
+            scope,
+            waits: &retained_waits(analysis),
+            is_chunk: false,
+        });
+        Ok(flow)
+    }
+
+    /// Counts all selected spans.
+    pub(super) fn of_all(
+        traces: &TraceSet,
+        options: &CallFlowOptions,
+    ) -> Result<ProgramFlow, CallFlowError> {
+        let (mut flow, scope) = (ProgramFlow::new(options), options.scope(traces)?);
+        let contexts = flow.tree.add(&Assembly::new(traces), &scope);
+
+        // Below a later stage, the read itself is not selected.
+        if !drawn_store_requests(traces, &scope, options).is_empty()
+            || options.source.is_some() && traces.spans.iter().any(is_read)
+        {
+            flow.add_stages(traces, &scope, &|at| contexts.get(at));
+        }
+        Ok(flow)
     }
 
     /// Adds some complete traces of a stream. Of the options that select spans, only the root applies.

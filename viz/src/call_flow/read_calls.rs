@@ -31,7 +31,8 @@ impl ProgramFlow {
     pub(super) fn expect_reads(&mut self, options: &CallFlowOptions) {
         let asks_for_functions = options.max_nodes.is_some_and(|max| max > MAX_STAGE_NODES)
             || options.max_depth.is_some()
-            || !options.expand.is_empty();
+            || !options.expand.is_empty()
+            || options.is_outline;
 
         if !asks_for_functions && options.edits.show.is_empty() {
             self.tree.keep_stages(&options.edits);

@@ -99,7 +99,7 @@ impl Role {
             "on_persisted" if span.has(Key::Disk) => Some(Role::Persisted),
             "answer_write" if span.has(Key::Apply) => Some(Role::ApplyReads),
             "step" => Some(Role::Step),
-            "collect_ready" => Some(Role::ReadyRound),
+            "collect_ready" | "post_apply" => Some(Role::ReadyRound),
             "raft.retry" => Some(Role::Retry),
             "raft.attempt" => Some(Role::RetryAttempt),
             name if name.starts_with("raft.") && span.store_fact().is_some() => Some(Role::Fact),

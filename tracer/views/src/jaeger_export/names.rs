@@ -88,5 +88,5 @@ pub(super) fn request_name(recorded: &str) -> &str {
 
 /// Whether a display name denotes background work of a store: a poll round, or a lease renewal.
 pub(super) fn is_background(name: &str) -> bool {
-    matches!(name, "collect_ready" | "maybe_renew_lease_advance")
+    matches!(name, "collect_ready" | "post_apply" | "maybe_renew_lease_advance")
 }

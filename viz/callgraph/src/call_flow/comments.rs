@@ -169,7 +169,9 @@ impl<'a> SourceText<'a> {
             .position(|line| is_list_item(line))
             .map(|at| plain_text(&lines[..at]).len());
         let is_task = ["TODO", "FIXME", "XXX"].iter().any(|marker| text.starts_with(marker));
-        (text.contains(char::is_alphabetic) && !is_task).then_some(Comment {
+        let is_code = !self.line(last).starts_with("///")
+            && (text.ends_with([';', '{', '}']) || text.ends_with("),"));
+        (text.contains(char::is_alphabetic) && !is_task && !is_code).then_some(Comment {
             line: last,
             text,
             list_start,

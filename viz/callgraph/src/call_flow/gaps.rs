@@ -26,38 +26,38 @@ const CANDIDATE_COST: u32 = 10;
 /// Returns an edge to each function that an unresolved call of `node` could name.
 pub(super) fn guesses(program: &Program<'_>, node: &ProgramNode) -> Vec<ProgramEdge> {
     let Some((function, block)) = node.body() else { return Vec::new() };
-    let (outline, functions) = (program.outline(function), &program.model.graph.functions);
+    let steps = program.outline(function).blocks[block].steps.clone();
+    let all = steps.flat_map(|step| guesses_at(program, node, step));
+    all.filter(|edge| program.is_picked(node, edge)).collect()
+}
 
-    let mut edges = Vec::new();
-    for index in outline.blocks[block].steps.clone() {
-        let step = &outline.steps[index];
-        let StepKind::Boundary(call) = &step.kind else { continue };
-        if Relevance::context_noise(step).is_some() {
-            continue;
-        }
+/// Returns the same for one step of `node`.
+pub(super) fn guesses_at(
+    program: &Program<'_>,
+    node: &ProgramNode,
+    index: usize,
+) -> Vec<ProgramEdge> {
+    let Some((function, _)) = node.body() else { return Vec::new() };
+    let step = &program.outline(function).steps[index];
+    let (StepKind::Boundary(call), None) = (&step.kind, Relevance::context_noise(step)) else {
+        return Vec::new();
+    };
 
-        // The source may also implement the trait of another crate that is called here.
-        let may_run = |callee: &&usize| {
-            let candidate = &functions[**callee];
-            let is_method = candidate.name.contains("::");
-            let is_implementation = is_open_trait(call) && candidate.of_trait == call.owner;
-            let fits = is_implementation || call.is_unresolved && (is_method || !call.is_method);
-            fits && candidate.has_body && !program.relevance.is_test_double(**callee)
-        };
-        for callee in program.relevance.named(&call.name).iter().filter(may_run) {
-            let edge = ProgramEdge::new(
-                ProgramNode::Function(*callee),
-                ProgramRelation::Inferred,
-                (1.0, None),
-            );
-            edges.push(ProgramEdge {
-                step: Some(index),
-                condition: step.context.condition,
-                ..edge
-            });
-        }
-    }
-    edges
+    // The source may also implement the trait of another crate that is called here.
+    let is_open = is_open_trait(call);
+    let may_run = |callee: &&usize| {
+        let candidate = &program.model.graph.functions[**callee];
+        let is_method = candidate.name.contains("::");
+        let is_implementation = is_open && candidate.of_trait == call.owner;
+        let fits = is_implementation || call.is_unresolved && (is_method || !call.is_method);
+        fits && candidate.has_body && !program.relevance.is_test_double(**callee)
+    };
+    let edge = |callee: &usize| ProgramEdge {
+        step: Some(index),
+        condition: step.context.condition,
+        ..ProgramEdge::new(ProgramNode::Function(*callee), ProgramRelation::Inferred, (1.0, None))
+    };
+    program.relevance.named(&call.name).iter().filter(may_run).map(edge).collect()
 }
 
 /// Returns a stated edge for each call of `node` on an unknown type that has the name of one of `callees`.

@@ -18,13 +18,15 @@ mod fields;
 mod gaps;
 mod hand_offs;
 mod labels;
-
+mod literal_arguments;
+mod memo;
 mod names;
 mod of_spans;
 mod omitted;
 mod options;
 mod path_times;
 mod patterns;
+mod picker;
 mod program;
 pub(crate) mod recipe;
 mod relevance;
@@ -48,7 +50,7 @@ use raftlens_graph::internal::similar_names;
 use raftlens_source::internal::outline::{Outlines, Step, StepContext, StepKind};
 use raftlens_source::{CallKind, Features, SourceError};
 
-use crate::{CorrectionCounts, ScipIndex, SourceGraph, aliases, read};
+use crate::{CorrectionCounts, ScipIndex, SourceGraph, read};
 use program::Program;
 use relevance::Noise;
 use select::Selection;
@@ -74,6 +76,7 @@ pub(super) use options::{HiddenEdge, OptionEmphasis};
 pub struct SourceModel {
     graph: SourceGraph,
     outlines: Outlines,
+    memo: memo::Memo,
 }
 
 /// A call-flow chart, and what it omits.
@@ -180,7 +183,7 @@ impl SourceModel {
 
     fn new(source: raftlens_source::internal::read::Source) -> SourceModel {
         let (graph, outlines) = read::split(source);
-        SourceModel { graph, outlines }
+        SourceModel { graph, outlines, memo: memo::Memo::default() }
     }
 
     /// Returns the call graph.
@@ -190,6 +193,7 @@ impl SourceModel {
 
     /// Corrects the calls by `index`, as [`SourceGraph::correct`] does.
     pub fn correct(&mut self, index: &ScipIndex) -> CorrectionCounts {
+        self.memo = memo::Memo::default();
         let precise = self.graph.correct(index);
         for from in 0..self.outlines.functions.len() {
             self.apply_corrections(from);
@@ -283,7 +287,7 @@ impl SourceModel {
 
     /// Returns the functions that a typed name means.
     pub(super) fn find_functions(&self, name: &str) -> Vec<usize> {
-        aliases::find_functions(&self.graph, &self.outlines, name)
+        names::Definitions::of(self, name).declarations
     }
 
     fn require_functions(&self, name: &str) -> Result<Vec<usize>, SourceError> {

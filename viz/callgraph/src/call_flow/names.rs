@@ -37,6 +37,30 @@ pub(super) struct Pattern<'a> {
     receiver_types: Vec<Option<String>>,
 }
 
+/// The items of a source that have a name. The fields are those of a [`Pattern`].
+#[derive(Clone)]
+pub(super) struct Definitions {
+    pub(super) declarations: Vec<usize>,
+    functions: Vec<usize>,
+    aliased_data: Vec<String>,
+    fields: Vec<NameId>,
+}
+
+impl Definitions {
+    pub(super) fn of(model: &SourceModel, text: &str) -> Definitions {
+        model.memo.definitions.get(text.to_owned(), || {
+            let name = aliases::without_decoration(text);
+            let declarations = aliases::find_functions(&model.graph, &model.outlines, text);
+            Definitions {
+                functions: model.with_implementations(declarations.clone()),
+                declarations,
+                aliased_data: aliases::find_data(&model.graph, &model.outlines, name),
+                fields: find_fields(model, name),
+            }
+        })
+    }
+}
+
 /// Returns a name without its path or receiver.
 pub(super) fn last_segment(name: &str) -> &str {
     let name = aliases::without_decoration(name);
@@ -46,13 +70,14 @@ pub(super) fn last_segment(name: &str) -> &str {
 impl<'a> Pattern<'a> {
     pub(super) fn new(model: &SourceModel, text: &'a str) -> Pattern<'a> {
         let name = aliases::without_decoration(text);
-        let declarations = model.find_functions(text);
+        let Definitions { declarations, functions, aliased_data, fields } =
+            Definitions::of(model, text);
         let mut pattern = Pattern {
             text,
-            functions: model.with_implementations(declarations.clone()),
+            functions,
             declarations,
-            aliased_data: aliases::find_data(&model.graph, &model.outlines, name),
-            fields: find_fields(model, name),
+            aliased_data,
+            fields,
             receiver: None,
             receiver_types: Vec::new(),
         };

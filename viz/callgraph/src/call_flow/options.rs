@@ -51,6 +51,10 @@ pub struct CallFlowOptions {
     /// Whether [`Style::Steps`] indents callees below their caller. By default, it does so only where
     /// columns would exceed the width.
     pub indented: bool,
+    /// Whether the callees stay in columns even if those exceed the width.
+    pub(super) keeps_columns: bool,
+    /// Whether the chart has its legend, which also says what is not drawn.
+    pub(super) has_footer: bool,
     /// Whether `max_nodes` is an author's choice, even if it is the default.
     pub(super) has_node_limit: bool,
     /// An author's titles for nodes, and for the frames directly around nodes.
@@ -108,6 +112,8 @@ impl Default for CallFlowOptions {
             show: Vec::new(),
             width: WIDTH,
             indented: false,
+            keeps_columns: false,
+            has_footer: true,
             has_node_limit: false,
             titles: BTreeMap::new(),
             frame_titles: BTreeMap::new(),

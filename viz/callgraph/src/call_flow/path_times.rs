@@ -10,12 +10,13 @@ use std::collections::{HashMap, HashSet};
 use raftlens_graph::internal::{ContextTree, Placement, RecordedCall, SpanSite, unplaced};
 use raftlens_graph::{FlowGraph, FromTraceError};
 use raftlens_model::TraceSet;
-use raftlens_render::internal::{ChartLayout, EdgeKind, Mark, NodeId, NodeKind};
+use raftlens_render::internal::{ChartLayout, EdgeId, EdgeKind, Mark, NodeId, NodeKind};
 
 use super::SourceModel;
 use super::labels::base_name;
 use super::of_spans::places::Place;
 use super::of_spans::places::{Places, stated_function};
+use super::render::DEFERRED;
 
 /// The function that a span stands for.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -45,6 +46,8 @@ struct Position<'a> {
 
 struct Matcher<'a> {
     chart: &'a FlowGraph,
+    /// In a tree: the parent of each node, with the edge from it.
+    parents: Vec<Option<(NodeId, EdgeId)>>,
     /// The function of each node that has any span.
     callees: HashMap<NodeId, PathTimeCallee<'a>>,
     /// The names of the functions that lead to a root.
@@ -214,6 +217,7 @@ impl<'a> Matcher<'a> {
 
         Matcher {
             chart,
+            parents: Vec::new(),
             callees,
             root_callers: HashSet::new(),
             entries: Vec::new(),
@@ -314,6 +318,20 @@ impl<'a> Matcher<'a> {
             }
         }
         self.root_callers = caller_names(model, &entry_names);
+        self.parents = parents;
+    }
+
+    /// Whether the spans of a site may have a parent at `above`. A future or a closure has the span of a function that
+    /// leads to it in the chart, if any. A message may come from anywhere.
+    fn may_run_below(&self, site: NodeId, above: NodeId) -> bool {
+        let mut edges =
+            std::iter::successors(self.parents[site.index()], |(it, _)| self.parents[it.index()]);
+        let hand_off = edges
+            .clone()
+            .map(|(_, edge)| self.chart.edge(edge))
+            .find(|it| it.kind != EdgeKind::Call);
+        hand_off.is_none_or(|edge| edge.via.as_deref() != Some(DEFERRED))
+            || edges.any(|(caller, _)| caller == above)
     }
 
     fn find_site(&mut self, callee: PathTimeCallee<'a>, above: Position<'_>) -> Option<NodeId> {
@@ -330,7 +348,8 @@ impl<'a> Matcher<'a> {
             let may_start = |candidate: &&Candidate<'_>| {
                 let is_from_root =
                     above.other_function.is_some_and(|other| self.root_callers.contains(other));
-                candidate.is_entry || is_from_root || is_on_path(candidate)
+                (candidate.is_entry || is_from_root || is_on_path(candidate))
+                    && above.site.is_none_or(|site| self.may_run_below(candidate.site, site))
             };
             found.extend(self.entries.iter().filter(is_own).filter(may_start).map(|it| it.site));
             found.dedup();

@@ -161,15 +161,15 @@ impl ProgramEdge {
 pub(super) struct Program<'a> {
     pub(super) model: &'a SourceModel,
     pub(super) relevance: Relevance<'a>,
-    hand_offs: HandOffs,
+    hand_offs: &'a HandOffs,
     /// The functions that the chart starts at.
     roots: Vec<usize>,
     /// The names of the plumbing that has edges; `None` for all.
-    pub(super) restored: Option<Vec<&'a str>>,
+    restored: Option<Vec<&'a str>>,
     /// The fields that the options name. The others have edges only if all plumbing has.
     fields: BTreeSet<NameId>,
     /// The names in `show` that pick among the calls of a callee. Its other calls have no edge.
-    picks: Vec<SiteName<'a>>,
+    pub(super) picks: Vec<SiteName<'a>>,
     /// The other names in `show`.
     unpicked: Vec<SiteName<'a>>,
     /// The trait methods whose implementations are one node if they are many; `None` for all.
@@ -207,7 +207,7 @@ impl<'a> Program<'a> {
                 .collect(),
             is_map: options.is_map(),
             relevance: Relevance::new(model),
-            hand_offs: HandOffs::new(model),
+            hand_offs: model.memo.hand_offs.get_or_init(|| HandOffs::new(model)),
             roots: options.roots().flat_map(|root| Pattern::new(model, root).functions).collect(),
             fields: options.required_names().flat_map(|name| find_fields(model, name)).collect(),
             restored: Some(restored.map(last_segment).collect()),
@@ -221,6 +221,14 @@ impl<'a> Program<'a> {
             direct_edges: RefCell::default(),
             edges: RefCell::default(),
         }
+    }
+
+    /// Returns a program that, unlike that of a chart, has every external call and every use of a field.
+    pub(super) fn with_every_call(
+        model: &'a SourceModel,
+        options: &'a CallFlowOptions,
+    ) -> Program<'a> {
+        Program { restored: None, ..Program::new(model, options) }
     }
 
     pub(super) fn outline(&self, function: usize) -> &'a Outline {

@@ -5,6 +5,7 @@
 //! caller's parameters), prefers the success path, and skips small or ubiquitous helpers.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::OnceLock;
 
 use raftlens_source::internal::naming;
 use raftlens_source::internal::outline::{BlockKind, Boundary, NameId, Outline, Step};
@@ -81,6 +82,12 @@ pub(super) type Rating = (f64, Option<Noise>);
 /// Facts about all functions from which calls are rated.
 pub(super) struct Relevance<'a> {
     model: &'a SourceModel,
+    index: &'a FunctionIndex,
+    work: Work<'a>,
+}
+
+/// What a rating needs to know about each function of a source.
+pub(super) struct FunctionIndex {
     /// Number of distinct callers of each function.
     callers: Vec<usize>,
     /// Implementations of each trait method that is called dynamically.
@@ -88,12 +95,14 @@ pub(super) struct Relevance<'a> {
     /// Types without fields whose trait methods all do nothing.
     null_objects: HashSet<NameId>,
     /// The functions of each name, without their type.
-    by_name: HashMap<&'a str, Vec<usize>>,
-    work: Work<'a>,
+    by_name: HashMap<String, Vec<usize>>,
+    /// By function, on first use, since each splits several names into words.
+    is_test_double: Vec<OnceLock<bool>>,
+    is_metric: Vec<OnceLock<bool>>,
 }
 
-impl<'a> Relevance<'a> {
-    pub(super) fn new(model: &'a SourceModel) -> Relevance<'a> {
+impl FunctionIndex {
+    fn new(model: &SourceModel) -> FunctionIndex {
         let mut callers = vec![0; model.graph.functions.len()];
         let mut implementations: HashMap<usize, BTreeSet<usize>> = HashMap::new();
         let mut pairs = HashSet::new();
@@ -117,37 +126,54 @@ impl<'a> Relevance<'a> {
             .into_iter()
             .filter_map(|(id, is_null_object)| is_null_object.then_some(id))
             .collect();
-        let mut by_name: HashMap<&str, Vec<usize>> = HashMap::new();
+        let mut by_name: HashMap<String, Vec<usize>> = HashMap::new();
         for (index, function) in model.graph.functions.iter().enumerate() {
-            by_name.entry(function.short_name()).or_default().push(index);
+            by_name.entry(function.short_name().to_owned()).or_default().push(index);
         }
-        Relevance { model, callers, implementations, null_objects, by_name, work: Work::new(model) }
+        let unknown = || vec![OnceLock::new(); model.graph.functions.len()];
+        FunctionIndex {
+            callers,
+            implementations,
+            null_objects,
+            by_name,
+            is_test_double: unknown(),
+            is_metric: unknown(),
+        }
+    }
+}
+
+impl<'a> Relevance<'a> {
+    pub(super) fn new(model: &'a SourceModel) -> Relevance<'a> {
+        let index = model.memo.function_index.get_or_init(|| FunctionIndex::new(model));
+        Relevance { model, index, work: Work::new(model) }
     }
 
     /// Whether a function belongs to a mock, a fake or a null object, or to a module of test support.
     pub(super) fn is_test_double(&self, function: usize) -> bool {
         let declared = &self.model.graph.functions[function];
         let self_type = self.model.outlines.functions[function].self_type;
-        declared.name.rsplit_once("::").is_some_and(|(owner, _)| naming::is_test_double(owner))
-            || naming::is_test_double(&declared.module)
-            || (declared.of_trait.is_some()
-                && self_type.is_some_and(|id| self.null_objects.contains(&id)))
+        *self.index.is_test_double[function].get_or_init(|| {
+            declared.name.rsplit_once("::").is_some_and(|(owner, _)| naming::is_test_double(owner))
+                || naming::is_test_double(&declared.module)
+                || (declared.of_trait.is_some()
+                    && self_type.is_some_and(|id| self.index.null_objects.contains(&id)))
+        })
     }
 
     /// Returns the number of implementations of a trait method, without test doubles.
     pub(super) fn implementations(&self, declared: usize) -> usize {
-        let all = self.implementations.get(&declared).into_iter().flatten();
+        let all = self.index.implementations.get(&declared).into_iter().flatten();
         all.filter(|function| !self.is_test_double(**function)).count().max(1)
     }
 
     /// Returns the implementations of a trait method, in source order.
     pub(super) fn all_implementations(&self, declared: usize) -> Vec<usize> {
-        self.implementations.get(&declared).into_iter().flatten().copied().collect()
+        self.index.implementations.get(&declared).into_iter().flatten().copied().collect()
     }
 
     /// Rates a call of `to` by `from`, which is one of `alternatives` that may run.
     pub(super) fn call(&self, from: usize, step: &Step, to: usize, alternatives: usize) -> Rating {
-        let fan_in = (UTILITY_CALLERS / self.callers[to].max(1) as f64).min(1.0).powf(0.25);
+        let fan_in = (UTILITY_CALLERS / self.index.callers[to].max(1) as f64).min(1.0).powf(0.25);
         let (declared, outline) =
             (&self.model.graph.functions[to], &self.model.outlines.functions[to]);
         let short_name = declared.name.rsplit("::").next().unwrap_or(&declared.name);
@@ -173,9 +199,10 @@ impl<'a> Relevance<'a> {
             1.0
         };
         let weight = purpose * relation * fan_in / (alternatives as f64).sqrt();
+        let is_metric = || naming::is_metric(&declared.name) || naming::is_metric(&declared.module);
         let noise = if self.is_test_double(to) && !self.is_test_double(from) {
             Some(Noise::TestDouble)
-        } else if naming::is_metric(&declared.name) || naming::is_metric(&declared.module) {
+        } else if *self.index.is_metric[to].get_or_init(is_metric) {
             Some(Noise::Metric)
         } else if outline.returns_error || naming::is_error_function(short_name) {
             Some(Noise::Error)
@@ -230,7 +257,11 @@ impl<'a> Relevance<'a> {
 
         let is_dependency = owner.is_some_and(|owner| !naming::is_plain_std(owner));
         let changes_state = naming::is_mutation(name) && (is_dependency || step.context.is_on_self);
-        if naming::is_lock(owner, name) || naming::is_scheduling(name) || changes_state {
+        if naming::is_lock(owner, name)
+            || naming::is_scheduling(name)
+            || boundary.is_wait()
+            || changes_state
+        {
             return (EFFECT, None);
         }
 
@@ -321,7 +352,7 @@ impl<'a> Relevance<'a> {
 
     /// Returns the functions that have this name after their type.
     pub(super) fn named(&self, name: &str) -> &[usize] {
-        self.by_name.get(name).map_or(&[], Vec::as_slice)
+        self.index.by_name.get(name).map_or(&[], Vec::as_slice)
     }
 
     /// Rates an unresolved call of a function `name`. It is a getter if all its candidates are.

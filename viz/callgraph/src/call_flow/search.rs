@@ -3,8 +3,9 @@
 //! petgraph's returns no paths, and needs the whole graph. Here the edges of a node are resolved when it is reached.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap};
 
+use super::literal_arguments::Link;
 use super::program::{Program, ProgramEdge, ProgramNode, ProgramRelation};
 use super::relevance::Noise;
 
@@ -27,6 +28,17 @@ pub(super) fn successors(program: &Program<'_>, node: &ProgramNode) -> Vec<(Prog
         .filter(|edge| program.can_follow(node, edge))
         .map(|edge| (edge.to.clone(), cost(edge)))
         .collect()
+}
+
+/// As [`successors`], without some links.
+pub(super) fn successors_without(
+    program: &Program<'_>,
+    node: &ProgramNode,
+    banned: &BTreeSet<Link>,
+) -> Vec<(ProgramNode, u32)> {
+    let mut next = successors(program, node);
+    next.retain(|(to, _)| !banned.iter().any(|(caller, callee)| (caller, callee) == (node, to)));
+    next
 }
 
 /// Returns the reversed edges of `nodes`.

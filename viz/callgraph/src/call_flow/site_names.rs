@@ -123,7 +123,11 @@ pub(super) fn is_under(program: &Program<'_>, branch: Site, code: &str) -> bool 
 }
 
 /// Returns the positions, in the order of execution, of the calls of `tail` that `pattern` names.
-fn call_ranks(program: &Program<'_>, tail: &ProgramNode, pattern: &Pattern<'_>) -> BTreeSet<usize> {
+pub(super) fn call_ranks(
+    program: &Program<'_>,
+    tail: &ProgramNode,
+    pattern: &Pattern<'_>,
+) -> BTreeSet<usize> {
     let Some((function, _)) = tail.body() else { return BTreeSet::new() };
     let (ranks, edges) = (program.ranks(function), program.all_edges(tail));
 

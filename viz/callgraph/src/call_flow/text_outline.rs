@@ -40,9 +40,7 @@ impl SourceModel {
         let (selection, tree) = call_sites(&program, options)?;
         let (drawn, passed) = (tree.displayed(), tree.passed_functions());
 
-        // Unlike the chart, the outline has every external call.
-        let mut program = Program::new(self, options);
-        program.restored = None;
+        let program = Program::with_every_call(self, options);
 
         let roots =
             selection.nodes.iter().filter(|(_, parent)| parent.is_none() || options.root.is_none());
@@ -72,7 +70,7 @@ impl SourceModel {
             let below = rows(&program, &node, depth + 1);
             let mut line = program.label(&node);
             line.extend(ordinal.map(|ordinal| format!(" #{ordinal}")));
-            line += kind(&node, relation);
+            line.extend(remark(&node, relation).map(|remark| format!(" ({remark})")));
             line.extend(cfg.map(|id| format!(" [{}]", program.condition_label(id))));
             let mut callees = Vec::new();
             match below.iter().filter(|(_, row)| matches!(row, Entry::Step(_))).count() {
@@ -92,24 +90,30 @@ impl SourceModel {
     }
 }
 
-/// Returns the steps of `node` under their conditions, each with its level, and then its minor calls and fields.
-fn rows(program: &Program<'_>, node: &ProgramNode, calls_from_root: usize) -> Vec<(usize, Entry)> {
+/// Returns the edges of `node` that an outline lists, in the order of execution.
+pub(super) fn listed_edges(program: &Program<'_>, node: &ProgramNode) -> Vec<ProgramEdge> {
     let mut edges: Vec<ProgramEdge> = program.all_edges(node).to_vec();
-    edges.retain(|edge| !matches!(edge.noise, Some(Noise::Logging | Noise::Metric)));
+    edges.retain(|edge| match &edge.to {
+        _ if matches!(edge.noise, Some(Noise::Logging | Noise::Metric)) => false,
+        // An external constant or variant is recorded like a function that is passed by name.
+        ProgramNode::Boundary(external) => !external.name.starts_with(char::is_uppercase),
+        _ => true,
+    });
+
     if let Some((function, _)) = node.body() {
         let ranks = program.ranks(function);
         edges.sort_by_key(|edge| edge.step.map(|step| ranks[step]));
     }
+    edges
+}
 
+/// Returns the steps of `node` under their conditions, each with its level, and then its minor calls and fields.
+fn rows(program: &Program<'_>, node: &ProgramNode, calls_from_root: usize) -> Vec<(usize, Entry)> {
+    let edges = listed_edges(program, node);
     let (mut rows, mut minor, mut fields) = (Vec::new(), Vec::new(), Vec::new());
     let mut open: Vec<Site> = Vec::new();
     let ordinals = site_names::ordinals(program, node, &edges);
     for (edge, ordinal) in edges.into_iter().zip(ordinals) {
-        // An external constant or variant is recorded like a function that is passed by name.
-        if matches!(&edge.to, ProgramNode::Boundary(external) if external.name.starts_with(char::is_uppercase))
-        {
-            continue;
-        }
         if edge.noise.is_some() {
             let list = if edge.kind == ProgramRelation::Use { &mut fields } else { &mut minor };
             let label = minor_label(program, node, &edge);
@@ -141,7 +145,11 @@ fn rows(program: &Program<'_>, node: &ProgramNode, calls_from_root: usize) -> Ve
 
 /// Returns the name of a minor call. A method such as `unwrap` gets no type, because the recorded one is
 /// that inside any lock result or smart pointer.
-fn minor_label(program: &Program<'_>, caller: &ProgramNode, edge: &ProgramEdge) -> String {
+pub(super) fn minor_label(
+    program: &Program<'_>,
+    caller: &ProgramNode,
+    edge: &ProgramEdge,
+) -> String {
     if let Some(((function, _), step)) = caller.body().zip(edge.step)
         && let StepKind::Boundary(call) = &program.outline(function).steps[step].kind
         && call.is_method
@@ -152,17 +160,20 @@ fn minor_label(program: &Program<'_>, caller: &ProgramNode, edge: &ProgramEdge) 
     program.label(&edge.to)
 }
 
-fn kind(node: &ProgramNode, relation: ProgramRelation) -> &'static str {
-    match (node, relation) {
-        (ProgramNode::Boundary(_), _) => " (external)",
-        (ProgramNode::Returned(..), _) => " (returned)",
-        (ProgramNode::Field(_), _) => " (field)",
-        (_, ProgramRelation::Build) => " (built)",
-        (_, ProgramRelation::Dispatch) => " (trait)",
-        (_, ProgramRelation::ByName) => " (by name)",
-        (_, ProgramRelation::Receive | ProgramRelation::Invoke) => " (inferred hand-off)",
-        _ => "",
-    }
+/// Says what a step is, unless it is a plain call.
+pub(super) fn remark(node: &ProgramNode, relation: ProgramRelation) -> Option<&'static str> {
+    Some(match (node, relation) {
+        (ProgramNode::Boundary(_), _) => "external",
+        (ProgramNode::Returned(..), _) => "returned",
+        (ProgramNode::Field(_), _) => "field",
+        (_, ProgramRelation::Build) => "built",
+        (_, ProgramRelation::Dispatch) => "trait",
+        (_, ProgramRelation::ByName) => "by name",
+        (_, ProgramRelation::Inferred) => "by name, inferred",
+        (_, ProgramRelation::Receive | ProgramRelation::Invoke) => "inferred hand-off",
+        (_, ProgramRelation::Stated) => "stated",
+        _ => return None,
+    })
 }
 
 /// Returns the first sentence of a function's comment, as a trailing comment.

@@ -2,7 +2,8 @@
 //!
 //! `miner.rs` finds it in recorded runs, `cuts.rs` has the divisions that it tries, and `loops.rs` says which
 //! recurrences are loops. A source gives it by its control flow. For both, `names.rs` finds the steps that an author
-//! names, `select.rs` chooses those that fit, `frames.rs` frames them, and `outline.rs` lists them.
+//! names, `select.rs` chooses those that fit, `frames.rs` frames them, `outline.rs` lists them, and `picker.rs`
+//! lets an author pick them.
 
 mod cuts;
 pub(crate) mod frames;
@@ -10,6 +11,7 @@ mod loops;
 mod miner;
 pub(crate) mod names;
 pub(crate) mod outline;
+pub(crate) mod picker;
 pub(crate) mod select;
 #[cfg(test)]
 mod tests;

@@ -18,6 +18,7 @@
 //! | choose how many fit a page, and with which frames | `fit.rs` |
 //! | ask a source for conditions, queues and fields | `source_words.rs` |
 //! | add an author's notes, names and groups | `edits.rs` |
+//! | let an author pick steps in the tree | `picker.rs` |
 //! | list the drawn calls, for `check` | `drawn_calls.rs` |
 //!
 //! `raftlens-layout` then places its nodes in `columns/`, or in `indented/` if an author asks for that. The
@@ -33,6 +34,7 @@ mod name_index;
 mod names;
 mod options;
 mod order;
+mod picker;
 mod roots;
 mod samples;
 mod scope;
@@ -50,5 +52,6 @@ pub use growth::{Limits, TreeChart};
 pub use name_index::NameIndex;
 pub use names::is_frame;
 pub use options::{FromTraceError, Options};
+pub use picker::SpanOutline;
 pub use roots::{RootOperation, RootOperationSum, root_operations};
 pub use scope::Scope;

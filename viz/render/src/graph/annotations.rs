@@ -53,6 +53,10 @@ pub struct Annotations {
     pub(crate) node_gap: Option<f64>,
     /// Additional entries of the legend.
     pub legend: Vec<String>,
+    /// Whether an author has removed the whole legend.
+    pub omits_legend: bool,
+    /// Whether a tree stays in columns even if they exceed its width.
+    pub keeps_columns: bool,
     /// Problems in the input that did not prevent drawing it.
     pub warnings: Vec<String>,
     /// The subtitle and plot of a chart that carries a report.

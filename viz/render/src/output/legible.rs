@@ -152,7 +152,8 @@ impl Flowchart {
     /// Indents a tree whose columns would exceed the width of its column of text, or leave an edge no room.
     #[doc(hidden)]
     pub fn indent_if_too_wide(&mut self) {
-        if !self.is_in_columns() || !self.annotations.is_for_column() {
+        let may_change = self.annotations.is_for_column() && !self.annotations.keeps_columns;
+        if !self.is_in_columns() || !may_change {
             return;
         }
 

@@ -81,6 +81,7 @@ impl Walker<'_, '_> {
                 self.value_call(&ty, &name, at)
             }
             PathTarget::Function(index) => {
+                self.announce_callee(index);
                 let inputs = self.tables.functions[index].inputs.clone();
                 let args = self.arguments(&call.args, &inputs);
                 self.record_call(index, at, None, false);

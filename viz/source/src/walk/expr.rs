@@ -86,6 +86,7 @@ impl Walker<'_, '_> {
         let was_awaited = std::mem::replace(&mut self.recorder.context.is_awaited, true);
         let ty = self.expr(expr);
         self.recorder.context.is_awaited = was_awaited;
+        self.add_wait(expr, &ty);
         ty
     }
 

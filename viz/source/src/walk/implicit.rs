@@ -1,10 +1,43 @@
-//! Calls that the syntax implies: `poll` of an awaited future, and `next` of a `for` loop.
+//! Calls that the syntax implies: `poll` of an awaited future, the wait for it, and `next` of a `for` loop.
 
-use super::{CallInfo, Walker};
+use syn::{Expr, Member};
+
+use super::{CallInfo, Walker, line};
+use crate::collect::ident_text;
 use crate::lookup::MethodResolution;
-use crate::outline::ChannelLoop;
+use crate::outline::{AWAIT, Boundary, ChannelLoop, StepContext, StepKind};
 use crate::ty::Ty;
 use crate::{CallKind, std_types};
+
+/// The methods of `futures`, `tracing` and `Pin` that wrap a future, and wait for the same thing.
+const ADAPTERS: [&str; 13] = [
+    "map",
+    "map_ok",
+    "map_err",
+    "err_into",
+    "inspect",
+    "inspect_err",
+    "unwrap_or_else",
+    "fuse",
+    "boxed",
+    "compat",
+    "as_mut",
+    "instrument",
+    "in_current_span",
+];
+
+fn without_adapters(mut future: &Expr) -> &Expr {
+    loop {
+        future = match future {
+            Expr::Paren(inner) => &inner.expr,
+            Expr::Reference(inner) => &inner.expr,
+            Expr::MethodCall(call) if ADAPTERS.iter().any(|name| call.method == name) => {
+                &call.receiver
+            }
+            other => return other,
+        };
+    }
+}
 
 impl Walker<'_, '_> {
     /// Records a call of `method`, if the source implements `of_trait` for `ty`, and returns the
@@ -33,6 +66,49 @@ impl Walker<'_, '_> {
             false,
         );
         Some(self.return_type(function, Some(&owner), &[]))
+    }
+
+    /// Adds a step for awaiting `future`, unless a call stands for that wait: the one that makes the future, or its
+    /// `poll` in the source.
+    pub(super) fn add_wait(&mut self, future: &Expr, ty: &Ty) {
+        if matches!(self.unwrap_wrappers(ty), Ty::Local(..)) {
+            return;
+        }
+
+        let (receiver, at) = match without_adapters(future) {
+            Expr::Path(path) => match path.path.get_ident() {
+                Some(name) => (ident_text(name).to_string(), name.span()),
+                None => return,
+            },
+            Expr::Field(field) => match &field.member {
+                Member::Named(name) => (ident_text(name).to_string(), name.span()),
+                Member::Unnamed(index) => (index.index.to_string(), index.span),
+            },
+            // The call that starts a task does not say that its caller waits for it.
+            Expr::Call(call) if ty.is_named("JoinHandle") => {
+                ("task".to_owned(), call.paren_token.span.close())
+            }
+            _ => return,
+        };
+
+        // The steps of an async block in a variable are drawn themselves.
+        if self.recorder.closure_variables.iter().any(|(name, _)| **name == receiver)
+            && !ty.is_named("JoinHandle")
+        {
+            return;
+        }
+
+        let boundary = Boundary {
+            receiver: Some(receiver.clone()),
+            name: AWAIT.to_owned(),
+            is_method: true,
+            ..Boundary::default()
+        };
+        let context = StepContext { passes_input: true, ..StepContext::default() };
+        self.step(StepKind::Boundary(Box::new(boundary)), line(at), context);
+        if let Some(step) = self.recorder.outline.steps.last_mut() {
+            step.receiver = Some(receiver);
+        }
     }
 
     /// Records that a value of type `future` is awaited, and returns its output.

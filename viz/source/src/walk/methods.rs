@@ -69,6 +69,7 @@ impl Walker<'_, '_> {
                 }
             }
             MethodResolution::Function(index, owner) => {
+                self.announce_callee(index);
                 let inputs = self.inputs_on(index, &owner);
                 let args = self.arguments(&call.args, &inputs);
                 let mut all = vec![owner.clone()];
@@ -80,6 +81,7 @@ impl Walker<'_, '_> {
                 self.return_type_with(index, Some(&owner), &all, &written)
             }
             MethodResolution::Trait(declared, owner) => {
+                self.announce_callee(declared);
                 let inputs = self.inputs_on(declared, &owner);
                 let mut all = vec![owner.clone()];
                 all.extend(self.arguments(&call.args, &inputs));

@@ -126,7 +126,12 @@ impl Walker<'_, '_> {
         match self.resolve_path(expr) {
             PathTarget::Variable(ty) => {
                 if let Some(name) = expr.path.get_ident() {
-                    self.variable_used(&ident_text(name));
+                    let name = ident_text(name);
+                    self.variable_used(&name);
+
+                    let is_closure = matches!(self.as_external(&ty), Ty::Function(_));
+                    self.recorder.outline.forwards_closure |=
+                        is_closure && self.is_parameter(&name);
                 }
                 ty
             }

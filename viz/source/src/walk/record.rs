@@ -10,6 +10,7 @@ use super::jumps::{JumpScope, ScopeKind};
 use crate::collect::ident_text;
 use crate::naming;
 use crate::outline::{Block, BlockKind, Boundary, NameId, Outline, Step, StepContext, StepKind};
+use crate::signatures::borrows_closure;
 use crate::tables::Namespace;
 use crate::ty::{TraitRef, Ty};
 
@@ -24,6 +25,8 @@ pub(super) struct Recorder {
     pub(super) block: usize,
     /// Flags of the enclosing expressions: `decides`, `is_awaited`, `is_logging`, `is_metric` and `is_expanded`.
     pub(super) context: StepContext,
+    /// Whether an awaited `join_all` polls the futures that the next closure makes.
+    is_joining: bool,
     /// Number of walker variables that are `self` and the parameters.
     pub(super) parameters: usize,
     /// Number of parameter references so far.
@@ -64,6 +67,8 @@ pub(super) enum CallRole {
     Plain,
     /// Runs them in another task.
     Spawn,
+    /// Polls the futures that they give, as `join_all` does.
+    Join,
     /// Passes them to another task.
     Send,
     /// Evaluates them only after a failure.
@@ -78,6 +83,7 @@ impl CallRole {
     fn new(owner: Option<&str>, name: &str) -> CallRole {
         match (owner, name) {
             (Some("Box" | "Arc" | "Rc"), "new") => CallRole::Store(None),
+            (_, "join_all" | "try_join_all") => CallRole::Join,
             (_, "Some" | "Ok") => CallRole::Wrap,
             (_, "Err" | "map_err" | "inspect_err" | "ok_or" | "ok_or_else") => CallRole::OnError,
             _ if name.split('_').any(|word| word == "spawn") => CallRole::Spawn,
@@ -239,13 +245,14 @@ impl Walker<'_, '_> {
         let mark = self.value_mark();
         // A closure that a timer measures holds real work.
         let was_metric = std::mem::take(&mut self.recorder.context.is_metric);
-        let was_awaited = std::mem::take(&mut self.recorder.context.is_awaited);
+        let is_joined = std::mem::take(&mut self.recorder.is_joining);
+        let was_awaited = std::mem::replace(&mut self.recorder.context.is_awaited, is_joined);
         let is_deferred = kind != BlockKind::Inline || !was_awaited;
 
         let block = Block { kind, line, is_deferred, ..Block::default() };
         let (block, result) =
             self.in_block(block, |walker| walker.in_jump_scope(ScopeKind::Closure, None, inner));
-        self.recorder.context.is_awaited = was_awaited;
+        (self.recorder.context.is_awaited, self.recorder.is_joining) = (was_awaited, is_joined);
         self.recorder.context.is_metric = was_metric;
         self.recorder.closures.truncate(pending);
         // The call that takes a closure does not take the closure's result.
@@ -281,6 +288,14 @@ impl Walker<'_, '_> {
         let mut names = path.segments.iter().rev().map(|segment| ident_text(&segment.ident));
         let (name, owner) = (names.next().unwrap_or_default(), names.next());
         self.announce_role(CallRole::new(owner.as_deref(), &name));
+    }
+
+    /// Corrects the role of the announced call by the signature of its callee, which outweighs its name.
+    pub(super) fn announce_callee(&mut self, function: usize) {
+        let role = &mut self.recorder.next_call.role;
+        if *role == CallRole::Spawn && borrows_closure(self.tables.functions[function].signature) {
+            *role = CallRole::Plain;
+        }
     }
 
     /// Announces a call with a known role, before its arguments are evaluated.
@@ -391,6 +406,15 @@ impl Walker<'_, '_> {
                     types
                 });
                 self.mark_spawned(block, first_block, pending, &types);
+                types
+            }
+            CallRole::Join => {
+                let was_joining = std::mem::replace(
+                    &mut self.recorder.is_joining,
+                    self.recorder.context.is_awaited,
+                );
+                let types = evaluate(self);
+                self.recorder.is_joining = was_joining;
                 types
             }
             _ => evaluate(self),

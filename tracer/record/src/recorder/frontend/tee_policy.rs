@@ -22,7 +22,8 @@ const TEE_WARNING: &str = "`tee` enables spans and events that the logger has tu
 /// The spans of a read and a write in a store with TiKV's names.
 const STAGE_REQUESTS: [&str; 2] = ["async_snapshot", "async_write"];
 /// The spans of such a store that the analysis reads, besides its requests and the stages of a read.
-const OTHER_STAGES: [&str; 4] = ["step", "collect_ready", "on_persisted", "answer_write"];
+const OTHER_STAGES: [&str; 5] =
+    ["step", "collect_ready", "post_apply", "on_persisted", "answer_write"];
 
 /// Whether the process has one of [`STAGE_REQUESTS`]. The other names are common words, and count only then.
 static HAS_STAGES: AtomicBool = AtomicBool::new(false);

@@ -73,20 +73,23 @@ impl Program<'_> {
             return Rc::clone(known);
         }
 
-        let is_picked = |edge: &&ProgramEdge| {
-            // A pick is not about a namesake that its callee delegates to, or that is shown by its own name.
-            let is_about = |pick: &&SiteName<'_>| {
-                pick.callee.matches(self, &edge.to)
-                    && (!pick.callee.matches(self, node) || pick.has_caller(self, node))
-                    && !self.unpicked.iter().any(|other| other.is_narrower(self, pick, &edge.to))
-            };
-            let mut picks = self.picks.iter().filter(is_about).peekable();
-            picks.peek().is_none() || picks.any(|pick| pick.matches(self, node, edge))
-        };
+        let all = self.all_edges(node);
         let edges: Rc<[ProgramEdge]> =
-            self.all_edges(node).iter().filter(is_picked).cloned().collect();
+            all.iter().filter(|edge| self.is_picked(node, edge)).cloned().collect();
         self.direct_edges.borrow_mut().insert(node.clone(), Rc::clone(&edges));
         edges
+    }
+
+    /// Whether no pick in `show` is about the callee of an edge of `node`, or one of them names that very call.
+    pub(in crate::call_flow) fn is_picked(&self, node: &ProgramNode, edge: &ProgramEdge) -> bool {
+        // A pick is not about a namesake that its callee delegates to, or that is shown by its own name.
+        let is_about = |pick: &&SiteName<'_>| {
+            pick.callee.matches(self, &edge.to)
+                && (!pick.callee.matches(self, node) || pick.has_caller(self, node))
+                && !self.unpicked.iter().any(|other| other.is_narrower(self, pick, &edge.to))
+        };
+        let mut picks = self.picks.iter().filter(is_about).peekable();
+        picks.peek().is_none() || picks.any(|pick| pick.matches(self, node, edge))
     }
 
     /// Returns an edge for each step of `node`.
@@ -124,6 +127,21 @@ impl Program<'_> {
         !invokes_parameter
             || self.roots.contains(&function)
             || self.picks.iter().any(|pick| pick.callee.matches(self, &edge.to))
+    }
+
+    /// Whether two edges of `tail` are one call of a function that has a definition for each `cfg` condition.
+    pub(in crate::call_flow) fn are_variants(
+        &self,
+        tail: &ProgramNode,
+        one: &ProgramEdge,
+        other: &ProgramEdge,
+    ) -> bool {
+        let call = |edge: &ProgramEdge| {
+            let step = &self.outline(tail.body()?.0).steps[edge.step?];
+            let StepKind::Call { to, declared: None, .. } = step.kind else { return None };
+            edge.condition.map(|_| (step.line, self.model.graph.functions[to].short_name()))
+        };
+        one.condition != other.condition && call(one).is_some() && call(one) == call(other)
     }
 
     /// Whether the default build lacks a call or its callee.

@@ -4,6 +4,7 @@
 //! The source or the spans supply the facts: calls, order, conditions and lines. The recipe supplies the
 //! selection and the explanation, by name, so it survives most changes of the code.
 
+mod document;
 mod edits;
 mod markdown;
 mod names;
@@ -22,6 +23,7 @@ use serde_json::Value;
 use super::{CallFlowOptions, HiddenEdge, Notes, OptionEmphasis, Style};
 
 pub use super::snapshot::{Change, Snapshot, SnapshotChangeKind};
+pub use document::RecipeText;
 pub use markdown::{Block, blocks};
 pub use names::{line_of_error, line_of_key, line_of_name, renamed};
 pub use pasted::repaired;
@@ -61,7 +63,7 @@ pub struct Recipe {
     #[serde(skip_serializing)]
     pub(crate) names: BTreeMap<String, String>,
     #[serde(skip_serializing)]
-    pub(crate) edges: Vec<StatedEdge>,
+    pub edges: Vec<StatedEdge>,
     #[serde(skip_serializing)]
     hide_edges: Vec<HiddenEdge>,
     #[serde(skip_serializing)]
@@ -83,6 +85,9 @@ pub struct Recipe {
     pub times: Option<bool>,
     pub counts: Option<bool>,
     pub indented: bool,
+    /// Whether a chart of source stays in columns even if they exceed its width.
+    pub columns: bool,
+    pub footer: Option<bool>,
     pub wait_times: bool,
     pub all_roots: bool,
     pub trace: Option<String>,
@@ -241,6 +246,7 @@ impl Recipe {
             ("comments", self.comments.is_none()),
             ("width", self.width.is_none()),
             ("indented", !self.indented),
+            ("columns", !self.columns),
         ];
         let (key, _) = unset.into_iter().find(|(_, is_unset)| !is_unset && !self.is_call_flow())?;
         Some((key, "needs `root` or `to`, and cannot be combined with `all-calls`".to_owned()))
@@ -336,6 +342,10 @@ impl Recipe {
             Some("map") if self.indented => {
                 ("indented", "has no effect on a structure chart, which is no tree")
             }
+            _ if self.columns && self.indented => ("columns", "cannot be combined with `indented`"),
+            Some("map") if self.columns => {
+                ("columns", "has no effect on a structure chart, which is no tree")
+            }
             None | Some("steps") if !self.branches.is_empty() => {
                 ("branches", "needs style = \"map\"; steps are drawn in all their branches")
             }
@@ -388,6 +398,8 @@ impl Recipe {
             style: if self.style.as_deref() == Some("map") { Style::Map } else { Style::Steps },
             guards: self.guards.unwrap_or(defaults.guards),
             indented: self.indented,
+            keeps_columns: self.columns,
+            has_footer: self.footer.unwrap_or(true),
             other_roots: self.other_roots.clone(),
             emphasis: OptionEmphasis {
                 highlight: self.highlight.clone(),
@@ -438,7 +450,11 @@ impl Recipe {
             // Strings, numbers and Booleans of JSON are also TOML.
             let value = match value {
                 Value::Null => continue,
-                Value::Bool(false) if !matches!(&*key, "guards" | "times" | "counts") => continue,
+                Value::Bool(false)
+                    if !matches!(&*key, "guards" | "times" | "counts" | "footer") =>
+                {
+                    continue;
+                }
                 Value::Array(items) if items.is_empty() => continue,
                 Value::Array(items) if items.len() == 1 && matches!(&*key, "source" | "root") => {
                     items[0].to_string()

@@ -2,7 +2,7 @@
 
 use raftlens_render::internal::{EdgeKind, FlowEdge, NodeId};
 
-use super::Renderer;
+use super::{DEFERRED, Renderer};
 use crate::call_flow::program::{ProgramEdge, ProgramNode, ProgramRelation};
 use crate::call_flow::unfold::Call;
 
@@ -83,7 +83,7 @@ pub(super) fn relation_edge(kind: ProgramRelation) -> FlowEdge {
         ProgramRelation::Dispatch => (EdgeKind::Call, None, &["trait"]),
         ProgramRelation::ByName => (EdgeKind::Call, None, &["by name"]),
         ProgramRelation::Inferred => (EdgeKind::Data, Some("name"), &["by name (inferred)"]),
-        ProgramRelation::Deferred => (EdgeKind::Data, Some("a closure or a future"), &[]),
+        ProgramRelation::Deferred => (EdgeKind::Data, Some(DEFERRED), &[]),
         ProgramRelation::Store => (EdgeKind::Data, Some("callback"), &["callback"]),
         ProgramRelation::Receive => (EdgeKind::Data, Some("message"), &["message (inferred)"]),
         ProgramRelation::Invoke => (EdgeKind::Data, Some("callback"), &["invokes (inferred)"]),

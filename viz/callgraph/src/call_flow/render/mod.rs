@@ -20,6 +20,8 @@ use super::select::Selection;
 use super::unfold::{Call, SiteTree, UnfoldFrame};
 use super::{CallFlowOptions, Collapsed, labels, omitted};
 
+/// What the edge to a call that runs later goes through.
+pub(super) const DEFERRED: &str = "a closure or a future";
 /// Most lines of an entry of the legend.
 const LABEL_LINES: usize = 8;
 
@@ -50,6 +52,35 @@ pub(super) fn render(
     tree: &SiteTree,
     options: &CallFlowOptions,
 ) -> FlowGraph {
+    let mut renderer = with_nodes(program, selection, tree, options);
+    renderer.add_legend();
+
+    let mut graph = renderer.graph;
+    graph.annotations.keeps_columns = options.keeps_columns;
+    graph.annotations.omits_legend = !options.has_footer;
+    graph.indent_if_too_wide();
+    graph.annotations.warnings.extend_from_slice(&tree.warnings);
+    graph
+}
+
+/// Returns the index of the node that [`render`] gives each call of `tree`.
+pub(super) fn node_indices(
+    program: &Program<'_>,
+    selection: &Selection,
+    tree: &SiteTree,
+    options: &CallFlowOptions,
+) -> Vec<usize> {
+    let nodes = with_nodes(program, selection, tree, options).node_ids;
+    (0..tree.calls.len()).map(|call| nodes[&call].index()).collect()
+}
+
+/// Adds the nodes, edges and frames.
+fn with_nodes<'a, 'm>(
+    program: &'a Program<'m>,
+    selection: &'a Selection,
+    tree: &'a SiteTree,
+    options: &'a CallFlowOptions,
+) -> Renderer<'a, 'm> {
     let mut renderer = Renderer {
         program,
         selection,
@@ -79,12 +110,7 @@ pub(super) fn render(
         renderer.call_tree().add_frames(&mut renderer.graph);
         renderer.add_side_edges();
     }
-    renderer.add_legend();
-
-    let mut graph = renderer.graph;
-    graph.indent_if_too_wide();
-    graph.annotations.warnings.extend_from_slice(&tree.warnings);
-    graph
+    renderer
 }
 
 impl<'m> Renderer<'_, 'm> {

@@ -160,7 +160,7 @@ impl Renderer<'_, '_> {
 
     /// Returns the comment above each of `siblings`. A comment belongs to the outermost call of its
     /// statement, which is evaluated last. That above a branch goes to its first node, unless the
-    /// condition has a node, or a call that the comment may be about.
+    /// condition has a node, or a call that the comment may be about. Above a loop, or `if` and `else`, it is about the whole.
     pub(super) fn call_comments(&mut self, siblings: &[usize]) -> Vec<Option<Comment>> {
         let program = self.program;
         let mut steps: Vec<((usize, usize), usize)> = (siblings.iter().enumerate())
@@ -181,13 +181,21 @@ impl Renderer<'_, '_> {
         }
         for ((function, step), position) in steps {
             let branch = program.branches((function, 0), step).pop();
-            let branch = branch.filter(|branch| !self.has_action_in_condition(*branch));
+            let branch = branch
+                .filter(|it| !self.has_action_in_condition(*it) && !self.is_choice_or_loop(*it));
             if let (None, Some((_, block))) = (&comments[position], branch) {
                 comments[position] =
                     self.take_comment(function, program.outline(function).blocks[block].line);
             }
         }
         comments
+    }
+
+    fn is_choice_or_loop(&self, (function, block): Site) -> bool {
+        let blocks = &self.program.outline(function).blocks;
+        let has_else = blocks.iter().any(|other| other.previous == Some(block));
+        has_else && blocks[block].subject.is_none()
+            || matches!(blocks[block].kind, BlockKind::Loop(_))
     }
 
     /// Whether the condition of an `if` calls a function that does more than answer a question.

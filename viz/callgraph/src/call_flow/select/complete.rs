@@ -8,14 +8,45 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Selection;
 use crate::call_flow::entry::parse;
 use crate::call_flow::omitted::certain_callees;
-use crate::call_flow::program::{Program, ProgramNode};
+use crate::call_flow::program::{Program, ProgramEdge, ProgramNode};
 use crate::call_flow::relevance::Noise;
 use crate::call_flow::search::{dijkstra, dijkstra_until, path_to, successors};
-use crate::call_flow::{CallFlowOptions, site_names};
+use crate::call_flow::{CallFlowOptions, gaps, site_names};
 
 /// Most helpers that are added between a function and a step. Set by hand: further down, nearly every
 /// function of a large program leads to a lock or a write, and the legend names those.
 const MAX_HELPERS: usize = 2;
+
+/// Draws each call that an entry `caller > callee` names. The search for a name ends at its nearest node, while an
+/// unresolved call or a returned variant has a node in each place.
+pub(super) fn add_picked_calls(program: &Program<'_>, selection: &mut Selection) {
+    let mut next = 0;
+    while let Some((tail, _)) = selection.nodes.get(next).cloned() {
+        next += 1;
+        for pick in program.picks.iter().filter(|pick| pick.has_caller(program, &tail)) {
+            let mut edges = program.edges(&tail).to_vec();
+            edges.retain(|edge| pick.matches(program, &tail, edge));
+            if edges.is_empty() && !program.is_map {
+                edges = gaps::guesses(program, &tail);
+                edges.retain(|edge| pick.matches(program, &tail, edge));
+
+                // Of several functions that the name fits, the search has chosen.
+                let named = selection.named.get(pick.callee.text);
+                edges.retain(|edge| named.is_some_and(|named| named.contains(&edge.to)));
+            }
+
+            for edge in edges.iter().filter(|edge| !is_incidental(edge)) {
+                selection.add_inferred(program, &edge.to, Some(&tail));
+                let named = selection.named.entry(pick.callee.text.to_owned()).or_default();
+                named.extend((!named.contains(&edge.to)).then(|| edge.to.clone()));
+            }
+        }
+    }
+}
+
+fn is_incidental(edge: &ProgramEdge) -> bool {
+    matches!(edge.noise, Some(Noise::Logging | Noise::TestDouble))
+}
 
 /// Draws each step of `show` in every drawn function that has it.
 pub(super) fn add_omitted(
@@ -70,18 +101,26 @@ fn below(program: &Program<'_>, selection: &Selection, node: &ProgramNode) -> Ve
     dijkstra(std::slice::from_ref(node), drawn).into_keys().collect()
 }
 
-/// Adds what the drawn functions call or return under the same label as a shown step.
+/// Adds what the drawn functions call or return under the same label as a shown step, and the other implementations
+/// that a call of one may run. The search passes over those of another build.
 fn add_twins(program: &Program<'_>, selection: &mut Selection, name: &str) {
     let Some(steps) = selection.named.get(name) else { return };
     let labels: BTreeSet<String> = steps.iter().map(|step| program.label(step)).collect();
 
     let mut twins = Vec::new();
     for (tail, _) in &selection.nodes {
-        for edge in program.edges(tail).iter() {
+        let edges = program.edges(tail);
+        let call =
+            |edge: &ProgramEdge| program.outline(tail.body()?.0).steps[edge.step?].context.dispatch;
+        let shown = edges.iter().filter(|edge| steps.contains(&edge.to));
+        let shown_calls: BTreeSet<usize> = shown.filter_map(call).collect();
+
+        for edge in edges.iter() {
+            let is_alternative = call(edge).is_some_and(|call| shown_calls.contains(&call));
             let is_twin = matches!(edge.to, ProgramNode::Function(_) | ProgramNode::Returned(..))
-                && !matches!(edge.noise, Some(Noise::Logging | Noise::TestDouble))
+                && !is_incidental(edge)
                 && !selection.displayed.contains(&edge.to)
-                && labels.contains(&program.label(&edge.to))
+                && (is_alternative || labels.contains(&program.label(&edge.to)))
                 && is_meant(program, name, &edge.to);
             twins.extend(is_twin.then(|| (tail.clone(), edge.to.clone())));
         }

@@ -92,11 +92,16 @@ impl Selection {
         let all = program.edges(tail);
         let is_incidental =
             |edge: &ProgramEdge| matches!(edge.noise, Some(Noise::Logging | Noise::Metric));
-        let drawn: BTreeSet<&ProgramNode> = all
-            .iter()
-            .filter(|edge| self.draws(program, tail, edge))
-            .map(|edge| &edge.to)
-            .collect();
+        let mut drawn: Vec<&ProgramEdge> =
+            all.iter().filter(|it| self.draws(program, tail, it)).collect();
+
+        // With one of its definitions alone, a call of every build would seem to be made by only some.
+        if self.is_draft {
+            let is_variant =
+                |edge: &&ProgramEdge| drawn.iter().any(|it| program.are_variants(tail, it, edge));
+            drawn.extend(Vec::from_iter(all.iter().filter(is_variant)));
+        }
+        let drawn: BTreeSet<&ProgramNode> = drawn.into_iter().map(|edge| &edge.to).collect();
         let with_steps: BTreeSet<&ProgramNode> =
             all.iter().filter(|edge| !is_incidental(edge)).map(|edge| &edge.to).collect();
 
@@ -216,6 +221,7 @@ pub(super) fn select(
         }
     };
     selection.is_map = options.is_map();
+    complete::add_picked_calls(program, &mut selection);
     complete::add_omitted(program, &mut selection, options);
     if options.is_map() && !options.other_roots.is_empty() {
         complete::add_hand_offs(program, &mut selection);

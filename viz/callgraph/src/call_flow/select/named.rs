@@ -9,9 +9,12 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use super::Selection;
 use crate::call_flow::entry::parse;
+use crate::call_flow::literal_arguments::{Link, avoiding_dead_links, dead_link};
 use crate::call_flow::names::Pattern;
 use crate::call_flow::program::{Program, ProgramEdge, ProgramNode};
-use crate::call_flow::search::{CALL_COST, Reached, dijkstra_until, path_to, successors};
+use crate::call_flow::search::{
+    CALL_COST, Reached, dijkstra_until, path_to, successors, successors_without,
+};
 use crate::call_flow::site_names::SiteName;
 use crate::call_flow::{CallFlowError, CallFlowOptions, gaps};
 
@@ -85,8 +88,16 @@ pub(super) fn add(
                 || is_wanted(node)
                 || tails.iter().any(|tail| tail.matches(program, node))
         });
-        let mut reached =
-            search(selection, &frontier, &stated, &|node| successors(program, node), &is_wanted);
+        let without = |banned: &BTreeSet<Link>| {
+            let next = |node: &ProgramNode| successors_without(program, node, banned);
+            let reached = search(selection, &frontier, &stated, &next, &is_wanted);
+            reached.keys().any(is_wanted).then_some(reached)
+        };
+        let mut reached = avoiding_dead_links(&without, &|reached| {
+            let mut found = reached.keys().filter(|node| is_wanted(node));
+            found.find_map(|node| dead_link(program, &path_to(reached, node)))
+        })
+        .unwrap_or_default();
 
         let is_resolved = reached.keys().any(is_wanted);
         if !is_resolved {

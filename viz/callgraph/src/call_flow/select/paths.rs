@@ -3,9 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::Selection;
+use crate::call_flow::literal_arguments::{Link, avoiding_dead_links, dead_link};
 use crate::call_flow::names::Pattern;
 use crate::call_flow::program::{Program, ProgramNode};
-use crate::call_flow::search::{CALL_COST, dijkstra, path_to, predecessors, successors};
+use crate::call_flow::search::{
+    CALL_COST, dijkstra, path_to, predecessors, successors, successors_without,
+};
 use crate::call_flow::{CallFlowOptions, gaps};
 
 /// Paths that cost at most this much more than the cheapest one are drawn too: two more calls.
@@ -25,20 +28,25 @@ pub(super) fn paths(
         paths_along(program, roots, target, max_nodes, next)
     };
 
-    let resolved = along(&|node| successors(program, node));
+    let resolved = avoiding_dead_links(
+        &|banned| along(&|node| successors_without(program, node, banned)),
+        &|(_, dead)| dead.clone(),
+    )
+    .map(|(selection, _)| selection);
     if options.is_map() {
         return resolved;
     }
-    resolved.or_else(|| along(&|node| gaps::with_guesses(program, node, &is_target)))
+    resolved.or_else(|| Some(along(&|node| gaps::with_guesses(program, node, &is_target))?.0))
 }
 
+/// Also returns a link on one of the paths that a literal argument makes useless.
 fn paths_along(
     program: &Program<'_>,
     roots: &[usize],
     target: &Pattern<'_>,
     max_nodes: usize,
     next: &dyn Fn(&ProgramNode) -> Vec<(ProgramNode, u32)>,
-) -> Option<Selection> {
+) -> Option<(Selection, Option<Link>)> {
     let nodes = |functions: &[usize]| {
         functions.iter().copied().map(ProgramNode::Function).collect::<Vec<_>>()
     };
@@ -52,7 +60,7 @@ fn paths_along(
         backward.iter().map(|(node, rest)| (forward[node].cost + rest.cost, node)).collect();
     through.sort();
     let cheapest = through.first()?.0;
-    let mut selection = Selection::default();
+    let (mut selection, mut dead) = (Selection::default(), None);
     for (_, node) in through.iter().take_while(|(cost, _)| *cost <= cheapest + PATH_SLACK) {
         let mut path = path_to(&forward, node);
         path.extend(path_to(&backward, node).into_iter().rev().skip(1));
@@ -63,6 +71,7 @@ fn paths_along(
         if selection.nodes.is_empty()
             || (is_simple && selection.displayed.len() + added <= max_nodes)
         {
+            dead = dead.or_else(|| dead_link(program, &path));
             for (index, node) in path.iter().enumerate() {
                 selection.add_inferred(
                     program,
@@ -74,7 +83,7 @@ fn paths_along(
     }
     let on_paths: BTreeSet<ProgramNode> = backward.keys().map(ProgramNode::displayed_as).collect();
     selection.collapsed.others = on_paths.len() - selection.displayed.len();
-    Some(selection)
+    Some((selection, dead))
 }
 
 /// Selects the nearest callers of `targets`.

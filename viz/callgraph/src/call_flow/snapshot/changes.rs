@@ -2,13 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use raftlens_source::internal::outline::StepKind;
+
 use super::renames::{normalized, normalized_condition};
 use super::sites::{self, Difference};
 use super::{
     CurrentStep, DrawnFunction, Rename, Snapshot, SnapshotStep, VERSION, current_steps, version_1,
 };
 use crate::call_flow::program::Program;
+use crate::call_flow::relevance::Noise;
 use crate::call_flow::{CallFlowOptions, SourceModel};
+
+/// The first version whose steps include `.await`, joins and notifications.
+const FIRST_WITH_WAITS: u32 = 6;
 
 /// A difference between a picture and the source.
 #[derive(Clone, Debug, PartialEq)]
@@ -65,8 +71,7 @@ impl Snapshot {
         options: &CallFlowOptions,
     ) -> (Vec<Change>, Vec<Rename>) {
         let defaults = CallFlowOptions::default();
-        let mut program = Program::new(model, &defaults);
-        program.restored = None;
+        let program = Program::with_every_call(model, &defaults);
         let renames = self.renames(&program);
 
         let mut changes = Vec::new();
@@ -114,7 +119,15 @@ impl Snapshot {
             return Vec::new();
         }
 
-        let current = current_steps(program, function);
+        let mut current = current_steps(program, function);
+
+        // A wait is no new step for a picture that could not have it.
+        for now in current.iter_mut().filter(|_| self.version < FIRST_WITH_WAITS) {
+            let step = &program.outline(function).steps[now.calls[0]];
+            if matches!(&step.kind, StepKind::Boundary(call) if call.is_wait()) {
+                now.noise = Some(Noise::Plumbing);
+            }
+        }
         let is_drawn = |now: &&CurrentStep| {
             old.steps.iter().any(|step| is_same_code(&step.name, &now.step.name, renames))
         };

@@ -82,6 +82,11 @@ pub(super) fn looks_like(
         return false;
     }
 
+    // No earlier picture could omit its footer, or keep columns that are too wide.
+    if !options.has_footer || options.keeps_columns {
+        return false;
+    }
+
     // A draft has room for other nodes today. The first format merged calls, and the maps of the third had others.
     let has_same_steps = options.is_draft() || old.version == 3 && options.is_map() || {
         let node_count: usize = old.picture.nodes.values().sum();

@@ -30,8 +30,8 @@ const ELEMENT: &str = "<metadata class=\"raftlens-snapshot\">";
 
 /// The version of the format. The first had no number, and no call sites. The second has today's facts,
 /// in a picture that words its conditions differently. The maps of the third have other edges, and
-/// the drafts of the fourth other steps.
-const VERSION: u32 = 5;
+/// the drafts of the fourth and the fifth other steps.
+const VERSION: u32 = 6;
 
 /// The facts behind one picture.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -261,6 +261,9 @@ fn digest(graph: &FlowGraph) -> String {
     let mut parts = vec![graph.title.clone(), width.to_string()];
     if annotations.layout == ChartLayout::Indented {
         parts.push("indented".to_owned());
+    }
+    if annotations.omits_legend {
+        parts.push("no footer".to_owned());
     }
     for (_, node) in graph.nodes() {
         parts.extend([

@@ -1,5 +1,7 @@
 //! Programs that invite a chart to say something false.
 
+use raftlens_model::Value;
+
 use super::of_spans::{Run, edges};
 use super::*;
 use crate::call_flow::recipe::Recipe;
@@ -142,4 +144,164 @@ fn a_recipe_of_spans_states_an_edge() {
 
     let graph = run.edited_chart("edges = [{ from = 'ask', to = 'ship', label = 'the address' }]");
     assert_eq!(edges(&graph)[2], "ask > ship: the address (stated)");
+}
+
+#[test]
+fn a_route_that_a_literal_argument_rules_out_is_not_taken() {
+    let source = "
+        pub fn ingest(n: u8) { add(n); wrap_up(); }
+        fn add(n: u8) { if n > 9 { spill() } count() }
+        fn spill() { count(); settle(true) }
+        fn wrap_up() { count(); settle(false) }
+        fn settle(durable: bool) { count(); if durable { persist() } }
+        fn persist() { std::fs::write(\"a\", \"\").ok(); }
+        fn count() {}";
+    for keys in ["show = ['persist']", "to = 'persist'"] {
+        let graph = of_recipe(source, &format!("root = 'ingest'\n{keys}"));
+        assert!(names(&graph).contains(&"spill"), "{keys}: {:?}", edges(&graph));
+        assert!(!names(&graph).contains(&"wrap_up"), "{keys}: {:?}", edges(&graph));
+    }
+}
+
+#[test]
+fn a_reply_a_join_and_a_notification_are_steps() {
+    let source = "
+        use tokio::sync::{Notify, oneshot};
+        pub async fn submit(done: Notify, thread: std::thread::JoinHandle<()>) {
+            let (_sender, reply) = oneshot::channel::<u8>();
+            let task = tokio::spawn(async {});
+            reply.await.unwrap();
+            task.await.unwrap();
+            done.notified().await;
+            thread.join().unwrap();
+        }";
+    expect_test::expect![
+        "submit, oneshot::channel, reply.await, task.await, Notify::notified, thread.join"
+    ]
+    .assert_eq(&titles(&chart(source, "submit", "")).join(", "));
+}
+
+#[test]
+fn a_call_through_a_trait_has_the_implementation_of_another_build() {
+    let source = r#"
+        pub trait Shelf { fn fetch(&self); }
+        pub struct Disk; pub struct Bucket;
+        impl Shelf for Disk { fn fetch(&self) { std::fs::read("a").ok(); } }
+        #[cfg(feature = "bucket")] impl Shelf for Bucket { fn fetch(&self) { std::fs::read("b").ok(); } }
+        pub fn lookup(shelf: &dyn Shelf) { shelf.fetch() }"#;
+    let graph = of_recipe(source, "root = 'lookup'\nshow = ['shelf.fetch']");
+    assert_eq!(names(&graph), ["lookup", "Disk::fetch", "Bucket::fetch"]);
+}
+
+#[test]
+fn a_full_draft_has_all_definitions_of_a_call_or_none() {
+    let stages = (0..40).map(|n| format!("fn s{n}() {{ std::fs::write(\"a\", [{n}]).ok(); }}\n"));
+    let calls: String = (0..40).map(|n| format!("s{n}(); ")).collect();
+    let source = format!(
+        "pub fn build() {{ compile(); {calls} }}
+         #[cfg(not(feature = \"farm\"))] fn compile() {{ std::fs::write(\"a\", \"\").ok(); }}
+         #[cfg(feature = \"farm\")] fn compile() {{ std::fs::write(\"b\", \"\").ok(); }}
+         {}",
+        stages.collect::<String>()
+    );
+    let drawn = edges(&chart(&source, "build", ""));
+    assert_eq!(drawn.iter().filter(|edge| edge.contains("farm")).count(), 2, "{drawn:?}");
+}
+
+#[test]
+fn a_step_in_a_closure_counts_only_the_calls_below_its_own_caller() {
+    let source = "
+        #[instrument] pub async fn page(cached: bool) { if cached { renew().await } else { gather().await } }
+        #[instrument] async fn renew() { gather().await; std::fs::write(\"a\", \"\").ok(); }
+        #[instrument] async fn gather() { futures::future::join_all((0..3).map(|n| probe(n))).await; combine() }
+        #[instrument] async fn probe(n: u8) { std::fs::read(\"b\").ok(); }
+        #[instrument] fn combine() { std::fs::read(\"c\").ok(); }";
+    let mut run = Run::new(source);
+    for request in 0..5 {
+        let mut caller = run.span(None, "page", "fn page", 0..50);
+        if request < 2 {
+            caller = run.span(caller, "renew", "fn renew", 1..49);
+        }
+        let gather = run.span(caller, "gather", "fn gather", 2..48);
+        run.span(gather, "probe", "fn probe", 3..40);
+        run.span(gather, "combine", "fn combine", 41..47);
+    }
+
+    let model = model(source);
+    let mut graph = model.call_flow(&options("page", "")).unwrap().graph;
+    model.add_times(&mut graph, &run.traces).unwrap();
+    let counts = |title: &str| {
+        let own = graph.nodes().filter(|(_, node)| node.title.starts_with(title));
+        Vec::from_iter(own.map(|(_, node)| node.calls))
+    };
+    assert_eq!(counts("probe"), counts("combine"));
+    assert!(graph.edges().all(|(.., edge)| edge.kind == EdgeKind::Call), "{:?}", edges(&graph));
+}
+
+#[test]
+fn work_of_one_long_lived_task_is_not_spawned() {
+    let labels = |task_of: fn(i64) -> i64| {
+        let mut run = Run::new("fn order() {}\nfn journal() {}");
+        for request in 0..3 {
+            let order = run.span(None, "order", "fn order", 0..10);
+            let journal = run.span(order, "journal", "fn journal", 11..14);
+            run.set(order, "raftlens.task", Value::Int(100 + request));
+            run.set(journal, "raftlens.task", Value::Int(task_of(request)));
+            run.set(journal, "raftlens.spawned", Value::Bool(true));
+        }
+        edges(&FlowGraph::call_flow(&run.traces, &Default::default()).unwrap()).concat()
+    };
+    assert!(labels(|request| 500 + request).contains("spawned"));
+    assert!(labels(|_| 3).contains("on another task"), "{}", labels(|_| 3));
+}
+
+#[test]
+fn a_closure_that_its_callee_cannot_keep_is_no_spawned_task() {
+    let source = |bounds| {
+        format!(
+            "pub fn submit() {{ spawn_task(|| grow()) }}
+             fn spawn_task<F>(on_no_idle: F) where F: {bounds} {{ on_no_idle(); std::fs::read(\"a\").ok(); }}
+             fn grow() {{ std::fs::read(\"b\").ok(); }}"
+        )
+    };
+    assert_eq!(hand_offs(&chart(&source("FnOnce()"), "submit", "")), [""; 0]);
+    assert_eq!(hand_offs(&chart(&source("FnOnce() + Send + 'static"), "submit", "")).len(), 1);
+}
+
+#[test]
+fn a_comment_above_if_and_else_is_no_note_of_the_first_branch() {
+    let source = "
+        pub fn idle(has_work: bool) {
+            // Sleep until more tasks arrive.
+            if has_work { poll_once() } else { park() }
+        }
+        fn poll_once() { std::fs::read(\"a\").ok(); }
+        fn park() { std::fs::read(\"b\").ok(); }";
+    assert_eq!(node(&chart(source, "idle", ""), "poll_once").note, None);
+}
+
+#[test]
+fn a_comment_above_a_loop_and_dead_code_are_no_notes() {
+    let source = "
+        pub fn drain() {
+            // Bound the rounds, to be fair to other tasks.
+            for _ in 0..16 { poll_once() }
+            // close_all(true);
+            close()
+        }
+        fn poll_once() { std::fs::read(\"a\").ok(); }
+        fn close() { std::fs::read(\"b\").ok(); }";
+    assert!(chart(source, "drain", "").nodes().all(|(_, node)| node.note.is_none()));
+}
+
+#[test]
+fn a_closure_that_is_also_passed_on_gets_no_condition_of_its_one_invocation() {
+    let source = "
+        pub fn join() { in_worker(|| push()) }
+        fn in_worker<F: FnOnce()>(op: F) { if is_worker() { op() } else { inject(op) } }
+        fn inject<F: FnOnce()>(op: F) { std::fs::read(\"a\").ok(); op() }
+        fn is_worker() -> bool { true }
+        fn push() { std::fs::read(\"b\").ok(); }";
+    let graph = of_recipe(source, "root = 'join'\nshow = ['push', 'inject']");
+    assert_eq!(frames(&graph, "push"), [""; 0]);
 }

@@ -10,6 +10,7 @@ mod guesses;
 mod maps;
 mod of_spans;
 mod omissions;
+mod picker;
 mod span_runs;
 mod wording;
 

@@ -52,6 +52,10 @@ impl<'a> Run<'a> {
         Some(self.traces.spans.len() - 1)
     }
 
+    pub(super) fn set(&mut self, span: Option<usize>, key: &str, value: Value) {
+        self.traces.spans[span.unwrap()].attributes.push(Attribute { key: key.into(), value });
+    }
+
     pub(super) fn chart(&self, source: &str) -> FlowGraph {
         let source = model(source).into();
         FlowGraph::call_flow_with_source(&self.traces, &source, &Options::default()).unwrap()

@@ -74,6 +74,7 @@ impl<'a> Unfolder<'a, '_> {
             let mut call = Call::new(&self.tree.calls[parent].node, stated);
             call.parent = Some(parent);
             call.labels.push(label.clone());
+            self.tree.add_sites(std::slice::from_ref(&call));
             self.add_subtree(call)?;
             head
         };

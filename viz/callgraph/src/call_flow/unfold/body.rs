@@ -196,8 +196,12 @@ impl Unfolder<'_, '_> {
         closures.count() <= 1 && is_beside && self.only_invocation(helper).is_some()
     }
 
-    /// Returns the step at which a function calls a parameter, if it has exactly one.
+    /// Returns the step at which a function calls a parameter, if it has exactly one, and no callee may have another.
     fn only_invocation(&self, function: usize) -> Option<usize> {
+        if self.program.outline(function).forwards_closure {
+            return None;
+        }
+
         let steps = &self.program.outline(function).steps;
         let mut found =
             (0..steps.len()).filter(|step| matches!(steps[*step].kind, StepKind::InvokeParameter));

@@ -2,28 +2,34 @@
 
 use std::collections::BTreeSet;
 
-use super::{Call, Unfolder};
+use super::{Call, SiteTree, Unfolder};
 use crate::call_flow::CallFlowError;
-use crate::call_flow::program::ProgramNode;
+use crate::call_flow::program::{Program, ProgramNode};
+use crate::call_flow::select::Selection;
 use crate::call_flow::site_names::SiteName;
 
-impl Unfolder<'_, '_> {
+impl SiteTree {
     /// Returns the calls that `entry` means, in the order of the chart. They all have one label.
-    pub(super) fn find(&self, entry: &str) -> Result<Vec<usize>, CallFlowError> {
-        let (program, calls) = (self.program, &self.tree.calls);
+    pub(in crate::call_flow) fn find(
+        &self,
+        program: &Program<'_>,
+        selection: &Selection,
+        entry: &str,
+    ) -> Result<Vec<usize>, CallFlowError> {
+        let calls = &self.calls;
         let name = SiteName::new(program.model, entry);
         let mut found: Vec<usize> =
-            (0..calls.len()).filter(|index| self.is_match(&name, &calls[*index])).collect();
+            (0..calls.len()).filter(|index| calls[*index].is_named(program, &name)).collect();
 
         // A name means here what it meant in `show`. Otherwise an exact label comes first, and a node
         // that is only on the way to a named one last.
-        let shown = self.selection.named.get(name.callee.text);
+        let shown = selection.named.get(name.callee.text);
         let preferences: [&dyn Fn(&ProgramNode) -> bool; 3] = [
             &|node| {
                 shown.into_iter().flatten().any(|own| own.displayed_as() == node.displayed_as())
             },
             &|node| program.label(node) == name.callee.text,
-            &|node| self.selection.is_named(node),
+            &|node| selection.is_named(node),
         ];
         for is_preferred in preferences {
             if found.iter().any(|index| is_preferred(&calls[*index].node)) {
@@ -40,7 +46,7 @@ impl Unfolder<'_, '_> {
         let labels: BTreeSet<String> =
             found.iter().map(|index| program.label(&calls[*index].node)).collect();
         match labels.len() {
-            0 => Err(self.not_found(&name)),
+            0 => Err(self.not_found(program, &name)),
             // The name of a trait's method means all its implementations.
             _ if name.callee.declarations.len() == 1 && found.iter().all(is_implementation) => {
                 Ok(found)
@@ -53,21 +59,29 @@ impl Unfolder<'_, '_> {
         }
     }
 
-    fn is_match(&self, name: &SiteName<'_>, call: &Call) -> bool {
-        match (&call.caller, &call.edge) {
-            (Some(caller), Some(edge)) => name.matches(self.program, caller, edge),
-            _ => !name.has_pick() && name.callee.matches(self.program, &call.node),
-        }
-    }
-
-    fn not_found(&self, name: &SiteName<'_>) -> CallFlowError {
-        let (program, displayed) = (self.program, self.tree.displayed());
+    fn not_found(&self, program: &Program<'_>, name: &SiteName<'_>) -> CallFlowError {
+        let displayed = self.displayed();
         if displayed.iter().any(|node| name.callee.matches(program, node)) {
             return CallFlowError::NoSuchCall { name: name.entry.to_owned() };
         }
 
         let near = name.callee.similar(program, displayed.iter());
         CallFlowError::NotDrawn { name: name.entry.to_owned(), near }
+    }
+}
+
+impl Call {
+    fn is_named(&self, program: &Program<'_>, name: &SiteName<'_>) -> bool {
+        match (&self.caller, &self.edge) {
+            (Some(caller), Some(edge)) => name.matches(program, caller, edge),
+            _ => !name.has_pick() && name.callee.matches(program, &self.node),
+        }
+    }
+}
+
+impl Unfolder<'_, '_> {
+    pub(super) fn find(&self, entry: &str) -> Result<Vec<usize>, CallFlowError> {
+        self.tree.find(self.program, self.selection, entry)
     }
 
     /// Reports each entry of `show` that picks no call, although another entry draws its callee.

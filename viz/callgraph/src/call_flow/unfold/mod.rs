@@ -104,6 +104,13 @@ impl Call {
     }
 }
 
+/// A call that is drawn or hidden, before any hidden caller is inlined.
+pub(super) struct VisitedCall {
+    pub(super) caller: ProgramNode,
+    pub(super) edge: ProgramEdge,
+    pub(super) is_hidden: bool,
+}
+
 /// An author's edge between two calls that are drawn anyway.
 pub(super) struct SideEdge {
     pub(super) from: usize,
@@ -124,6 +131,8 @@ pub(super) enum UnfoldCluster {
 pub(super) struct SiteTree {
     pub(super) calls: Vec<Call>,
     pub(super) roots: Vec<usize>,
+    /// The calls below the roots, with the hidden ones. A caller precedes its callees.
+    pub(super) sites: Vec<VisitedCall>,
     /// For each node, the call that its body is drawn below.
     pub(super) bodies: HashMap<ProgramNode, usize>,
     pub(super) side_edges: Vec<SideEdge>,
@@ -146,6 +155,13 @@ impl SiteTree {
     /// Returns the nodes that stand for its calls.
     pub(super) fn displayed(&self) -> BTreeSet<ProgramNode> {
         self.calls.iter().map(|call| call.node.displayed_as()).collect()
+    }
+
+    fn add_sites(&mut self, calls: &[Call]) {
+        for call in calls {
+            let Some((caller, edge)) = call.caller.clone().zip(call.edge.clone()) else { continue };
+            self.sites.push(VisitedCall { caller, edge, is_hidden: call.is_hidden });
+        }
     }
 
     /// Returns the wrappers and hidden functions that its edges run through.
@@ -276,6 +292,7 @@ impl<'a, 'm> Unfolder<'a, 'm> {
         }
 
         let mut below = self.children(&self.tree.calls[index], passed);
+        self.tree.add_sites(&below);
         below.iter_mut().for_each(|child| child.parent = Some(index));
         below
     }
@@ -293,6 +310,7 @@ impl<'a, 'm> Unfolder<'a, 'm> {
 
         let passed = hidden.passed.take();
         let mut below = self.children(&hidden, passed);
+        self.tree.add_sites(&below);
         for call in &mut below {
             call.parent = hidden.parent;
             call.is_detour |= hidden.is_detour;

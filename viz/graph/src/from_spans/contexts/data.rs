@@ -40,7 +40,14 @@ impl ContextTree {
     pub(super) fn queue_between(&mut self, caller: &Span, span: &Span) -> Option<QueueId> {
         let mut links = span.links.iter().filter(|link| link.span_id == caller.span_id);
         let on_link = links.find_map(|link| find(&link.attributes, QUEUE)?.as_str());
-        let name = on_link.or_else(|| span.text(QUEUE)).filter(|name| !name.is_empty())?;
+
+        // A span that continues a trace was queued by that trace. A link to another one says who took it out.
+        let is_continued = span.parent_span_id.is_some()
+            || span.links.iter().any(|it| it.trace_id == span.trace_id);
+        let is_sender = caller.trace_id == span.trace_id || !is_continued;
+        let name = on_link
+            .or_else(|| span.text(QUEUE).filter(|_| is_sender))
+            .filter(|name| !name.is_empty())?;
 
         if let Some(known) = self.queues.iter().position(|known| known == name) {
             return Some(known as QueueId);

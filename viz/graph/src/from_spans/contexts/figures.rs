@@ -4,6 +4,7 @@ use std::ops::{Deref, Range};
 use std::sync::LazyLock;
 
 use raftlens_model::internal::view::polls::WAKE_UP_NS;
+use raftlens_model::{SpanId, TraceId};
 use raftlens_render::internal::{Latency, NodeId};
 
 use super::union::{Union, union_ns};
@@ -162,6 +163,7 @@ pub struct Arrivals {
     pub(crate) hand_offs: u64,
     /// Of those, the number whose task is recorded, and is not that of their caller.
     pub(crate) spawned: u64,
+    pub(crate) oldest_task: Option<RecordedTask>,
     /// The number that ran in another process, and ended while their caller waited.
     pub(crate) answered: u64,
     /// The number of client spans that ended after their caller, which so cannot have had the answer.
@@ -190,12 +192,22 @@ pub struct Arrivals {
     pub(crate) via: Option<String>,
 }
 
+/// The task with the lowest ID among those that ran some spans. A long-lived worker started before the tasks of any
+/// request, so this one task tells whether the spans had one, in constant space and in any order.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RecordedTask {
+    pub(super) id: i64,
+    /// The only span that it ran for; none if there were several, which cannot all have spawned it.
+    pub(crate) caller: Option<(TraceId, SpanId)>,
+}
+
 impl Arrivals {
     pub(crate) fn merge(&mut self, other: &Arrivals) {
         self.count += other.count;
         self.callers += other.callers;
         self.hand_offs += other.hand_offs;
         self.spawned += other.spawned;
+        other.oldest_task.inspect(|task| self.add_task(*task));
         self.answered += other.answered;
         self.outlasting += other.outlasting;
         self.detached += other.detached;
@@ -212,6 +224,16 @@ impl Arrivals {
         self.waits.most.merge(&other.waits.most);
         if self.via.is_none() {
             self.via.clone_from(&other.via);
+        }
+    }
+
+    pub(super) fn add_task(&mut self, task: RecordedTask) {
+        match &mut self.oldest_task {
+            Some(known) if known.id == task.id => {
+                known.caller = known.caller.filter(|_| known.caller == task.caller);
+            }
+            Some(known) if known.id < task.id => {}
+            _ => self.oldest_task = Some(task),
         }
     }
 

@@ -5,12 +5,13 @@ use std::ops::Range;
 use raftlens_model::conventions::{EVENT_DATA, FROM, PORT};
 use raftlens_model::internal::assemble::{Assembly, Place};
 use raftlens_model::internal::coverage::{self, Coverage};
-use raftlens_model::internal::view::polls::{LONGEST_POLL, nanoseconds};
+use raftlens_model::internal::view::polls::{LONGEST_POLL, TASK, nanoseconds};
 use raftlens_model::internal::view::recorded::BUSY;
 use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_model::read_stages::StageRole;
-use raftlens_model::{Link, Span, SpanKind};
+use raftlens_model::{Link, Span, SpanKind, Value};
 
+use super::figures::RecordedTask;
 use super::forest::{Callee, Forest, Relation, Visibility};
 use super::operations::Namer;
 use super::overlaps::TICK_NS;
@@ -481,6 +482,10 @@ impl Walk<'_, '_, '_> {
         arrivals.count += 1;
         arrivals.hand_offs += u64::from(is_hand_off);
         arrivals.spawned += u64::from(is_spawned);
+        if is_spawned && let Some(Value::Int(id)) = span.attribute(TASK) {
+            let caller = Some((caller_span.trace_id, caller_span.span_id));
+            arrivals.add_task(RecordedTask { id: *id, caller });
+        }
         arrivals.detached += u64::from(is_detached);
         arrivals.batches += u64::from(is_link && span.links.len() > 1);
         arrivals.inferred += u64::from(!is_recorded);

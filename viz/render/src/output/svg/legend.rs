@@ -60,6 +60,10 @@ pub(super) struct Legend {
 impl Legend {
     /// Builds the legend of `graph`, in rows of at most `width`.
     pub(super) fn new(graph: &Flowchart, shading: &Shading, width: f64) -> Legend {
+        if graph.annotations.omits_legend {
+            return Legend::default();
+        }
+
         let mut rows: Vec<Vec<Entry>> = Vec::new();
         let mut used = f64::INFINITY;
         for mut entry in entries(graph, shading) {

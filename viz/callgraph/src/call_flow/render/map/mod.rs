@@ -69,6 +69,8 @@ impl Renderer<'_, '_> {
             ids.push(self.graph.add_node(FlowNode { owner, title, ..node }));
         }
 
+        self.node_ids.extend(nodes.of_call.iter().map(|position| ids[*position]).enumerate());
+
         let mut has_unnamed_via = false;
         for link in &links {
             let names_via = self.common_via(link.to, &attached[link.to]).is_none();

@@ -1,6 +1,7 @@
 //! Every execution of a generated program is a path through its chart, whatever the recipe.
 
 mod maps;
+mod picks;
 mod programs;
 mod reader;
 

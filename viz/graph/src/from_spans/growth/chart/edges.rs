@@ -101,8 +101,9 @@ impl ChartBuilder<'_> {
             );
         }
         if call.arrivals.spawned > 0 {
-            let is_always = call.arrivals.spawned == call.arrivals.count;
-            words.push(if is_always { "spawned" } else { "some spawned" }.to_owned());
+            let some = if call.arrivals.spawned == call.arrivals.count { "" } else { "some " };
+            let has_worker = call.arrivals.oldest_task.is_some_and(|task| task.caller.is_none());
+            words.push(format!("{some}{}", if has_worker { "on another task" } else { "spawned" }));
         }
         words.extend(self.wrappers_label(&call.arrivals));
         if call.is_after_recursion {

@@ -92,7 +92,8 @@ impl ChartBuilder<'_> {
         // A task that holds the span of its caller makes that end with it, and so looks awaited.
         if is_spawned && edge.kind == EdgeKind::Call {
             edge.kind = EdgeKind::Data;
-            edge.words.retain(|word| !word.ends_with("spawned"));
+            edge.words
+                .retain(|word| !word.ends_with("spawned") && !word.ends_with("on another task"));
             edge.words.insert(0, "spawned".to_owned());
         }
         if !via.is_empty() {

@@ -1,19 +1,29 @@
 //! Access control for the page. On loopback it allows any local client but not other websites in
-//! the browser; on other addresses it requires a token.
+//! the browser; on other addresses, and for a page that writes files, it requires a token.
 
 use std::net::SocketAddr;
 
 use axum::extract::Query;
-use axum::http::header::HOST;
+use axum::http::header::{HOST, ORIGIN};
 use axum::http::{HeaderMap, StatusCode, Uri};
 use serde::Deserialize;
 use uuid::Uuid;
+
+/// Who may use a server on loopback.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Access {
+    /// Any program on this machine.
+    Local,
+    /// Only the page at the printed URL. Other users of the machine do not have its token.
+    OwnPage,
+}
 
 /// The access policy of a server.
 #[derive(Debug)]
 pub(super) struct Guard {
     address: SocketAddr,
-    /// `None` on loopback.
+    access: Access,
+    /// `None` for local access on loopback.
     token: Option<String>,
 }
 
@@ -23,9 +33,10 @@ struct Credentials {
 }
 
 impl Guard {
-    pub(super) fn new(address: SocketAddr) -> Guard {
+    pub(super) fn new(address: SocketAddr, access: Access) -> Guard {
         let token = || Uuid::new_v4().simple().to_string();
-        Guard { address, token: (!address.ip().is_loopback()).then(token) }
+        let needs_token = access == Access::OwnPage || !address.ip().is_loopback();
+        Guard { address, access, token: needs_token.then(token) }
     }
 
     /// The page's URL, including the token if there is one.
@@ -39,17 +50,20 @@ impl Guard {
     /// # Errors
     /// The status and message for a denied request.
     pub(super) fn check(&self, uri: &Uri, headers: &HeaderMap) -> Result<(), (StatusCode, String)> {
-        let Some(token) = &self.token else {
-            // Check the `Host` header to prevent DNS rebinding.
-            let host = headers.get(HOST).and_then(|value| value.to_str().ok()).unwrap_or("");
-            return match is_loopback(host) {
-                true => Ok(()),
-                false => Err((
-                    StatusCode::FORBIDDEN,
-                    format!("unexpected Host header; use {}", self.url()),
-                )),
-            };
-        };
+        // Check the `Host` header to prevent DNS rebinding.
+        let host = headers.get(HOST).and_then(|value| value.to_str().ok()).unwrap_or("");
+        if self.address.ip().is_loopback() && !is_loopback(host) {
+            let message = format!("unexpected Host header; use http://{}/", self.address);
+            return Err((StatusCode::FORBIDDEN, message));
+        }
+
+        let is_foreign =
+            headers.get(ORIGIN).is_some_and(|origin| *origin != format!("http://{host}"));
+        if self.access == Access::OwnPage && is_foreign {
+            return Err((StatusCode::FORBIDDEN, "only the page itself may ask".to_owned()));
+        }
+
+        let Some(token) = &self.token else { return Ok(()) };
         let Query(Credentials { token: given }) = Query::try_from_uri(uri).unwrap_or_default();
         let is_same = given.len() == token.len()
             // Constant-time comparison, to avoid a timing side channel.
@@ -57,7 +71,7 @@ impl Guard {
         match is_same {
             true => Ok(()),
             false => {
-                let message = "missing or wrong token; use the full URL that raftlens view printed";
+                let message = "missing or wrong token; use the full URL that raftlens printed";
                 Err((StatusCode::UNAUTHORIZED, message.to_owned()))
             }
         }
@@ -88,7 +102,7 @@ mod tests {
 
     #[test]
     fn loopback_accepts_only_local_host_headers() {
-        let guard = Guard::new("127.0.0.1:7238".parse().unwrap());
+        let guard = Guard::new("127.0.0.1:7238".parse().unwrap(), Access::Local);
         assert_eq!(guard.url(), "http://127.0.0.1:7238/");
         for host in ["127.0.0.1:7238", "localhost:7238", "LOCALHOST", "[::1]:7238", "127.0.0.1"] {
             assert_eq!(status_of(&guard, "/", host), None, "{host}");
@@ -100,7 +114,7 @@ mod tests {
 
     #[test]
     fn non_loopback_requires_a_token() {
-        let guard = Guard::new("192.0.2.1:7238".parse().unwrap());
+        let guard = Guard::new("192.0.2.1:7238".parse().unwrap(), Access::Local);
         let url = guard.url();
         let (_, query) = url.split_once('?').unwrap();
         assert_eq!(status_of(&guard, &format!("/api/work?{query}"), "192.0.2.1:7238"), None);
