@@ -273,7 +273,11 @@ fn a_comment_above_if_and_else_is_no_note_of_the_first_branch() {
     let source = "
         pub fn idle(has_work: bool) {
             // Sleep until more tasks arrive.
-            if has_work { poll_once() } else { park() }
+            if has_work {
+                poll_once()
+            } else {
+                park()
+            }
         }
         fn poll_once() { std::fs::read(\"a\").ok(); }
         fn park() { std::fs::read(\"b\").ok(); }";
@@ -285,7 +289,9 @@ fn a_comment_above_a_loop_and_dead_code_are_no_notes() {
     let source = "
         pub fn drain() {
             // Bound the rounds, to be fair to other tasks.
-            for _ in 0..16 { poll_once() }
+            for _ in 0..16 {
+                poll_once()
+            }
             // close_all(true);
             close()
         }
