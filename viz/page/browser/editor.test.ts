@@ -104,6 +104,24 @@ test("a step of the chart takes a label and a note, and save writes both files",
   assert.deepEqual(faults, []);
 });
 
+test("nothing is saved while a field holds a text that was refused", async () => {
+  const { page, path } = await open("refused");
+  const before = readFileSync(path, "utf8");
+  await checkbox(page, "reply").click();
+  await page.locator('.box[aria-label="append"]').click();
+  await page.getByLabel("Quote").fill("this is not in the function");
+  await page.getByLabel("Label").focus();
+  await page.waitForSelector("[role=alert]");
+
+  await button(page, "Save").click();
+  await page.waitForSelector("text=Nothing was saved");
+  assert.equal(readFileSync(path, "utf8"), before);
+
+  await page.getByLabel("Quote").press("Escape");
+  await button(page, "Save").click();
+  await page.waitForSelector("text=is saved; its picture");
+});
+
 test("the keyboard moves through the tree, opens a step and ticks it", async () => {
   const { page } = await open("keys");
   await page.keyboard.press("/");

@@ -49,6 +49,25 @@ impl Outline {
         })
     }
 
+    /// Whether a step lies in an async block of the block `body` that is not awaited where it stands, and that no
+    /// frame stands for. A function that awaits nothing else only wraps its body in one.
+    pub fn is_in_detached_future(&self, body: usize, step: usize) -> bool {
+        let mut blocks = self.ancestors(self.steps[step].block).take_while(|block| *block != body);
+        blocks.any(|index| {
+            let block = &self.blocks[index];
+            let parent = self.blocks[block.parent].kind;
+            let has_frame =
+                matches!(parent, BlockKind::Spawn | BlockKind::Join | BlockKind::Select);
+            let mut outside =
+                self.steps.iter().enumerate().filter(|(at, _)| !block.steps.contains(at));
+
+            block.kind == BlockKind::Inline
+                && block.is_deferred
+                && !has_frame
+                && outside.any(|(at, own)| own.context.is_awaited && !self.is_deferred(body, at))
+        })
+    }
+
     /// Returns the closures around a step that are passed to a function of the source, innermost first.
     pub fn runners(&self, step: usize) -> Vec<Runner> {
         let runner = |closure: usize| {

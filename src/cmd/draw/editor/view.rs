@@ -147,12 +147,23 @@ impl Session<'_> {
     pub(super) fn search(&mut self, text: &str) -> Result<Vec<MatchView>> {
         self.loader.with_outline(&self.drawing.recipe, |outline| {
             let route = |path: Vec<usize>| RouteView { titles: outline.titles(&path), path };
-            let found = outline.search(text.trim()).into_iter().map(|found| MatchView {
+
+            // An author goes on from the steps that the chart has.
+            let added_steps = |path: &Vec<usize>| {
+                let steps = (1..=path.len()).filter_map(|depth| outline.step(&path[..depth]));
+                steps.filter(|step| step.presence == Presence::Absent).count()
+            };
+            let mut found = outline.search(text.trim());
+            if let Some(closest) = found.first_mut() {
+                closest.routes.sort_by_cached_key(|path| added_steps(path).max(1));
+            }
+
+            let views = found.into_iter().map(|found| MatchView {
                 title: found.title,
                 routes: found.routes.into_iter().map(route).collect(),
                 has_more_routes: found.has_more_routes,
             });
-            found.collect()
+            views.collect()
         })
     }
 

@@ -136,7 +136,12 @@ impl<'a> SourceText<'a> {
 
     /// Returns the comment above the statement that includes `line`.
     pub(super) fn statement_comment(&self, line: u32) -> Option<Comment> {
+        // What is above `} else {` belongs to the block that ends there.
         let line = line as usize;
+        if self.line(line).starts_with('}') {
+            return None;
+        }
+
         let is_boundary = |at: &usize| {
             let text = self.line(*at);
             text.is_empty()

@@ -396,7 +396,21 @@ impl<'a> Steps<'a> {
         let mut counts = proven.clone();
         for (&(inner, outer), count) in enclosed.iter() {
             let counterexamples = [&proven, &ties].map(|counts| counts.get(&(outer, inner)));
-            if inner != outer && is_usual(outer, counterexamples.into_iter().flatten().sum()) {
+            let counterexamples: u64 = counterexamples.into_iter().flatten().sum();
+
+            // Of two concurrent calls around it, at most one is its wrapper, so one counterexample is enough.
+            let has_rival = || {
+                enclosed.iter().any(|(&(own, rival), times)| {
+                    let crossings = proven.get(&(outer, rival)).copied().unwrap_or(0);
+                    own == inner
+                        && is_usual(inner, *times)
+                        && rival != outer
+                        && is_usual(outer, crossings)
+                })
+            };
+            if inner != outer
+                && (is_usual(outer, counterexamples) || counterexamples > 0 && has_rival())
+            {
                 *counts.entry((inner, outer)).or_default() += count;
             }
         }

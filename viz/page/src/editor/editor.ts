@@ -26,6 +26,8 @@ export class Editor {
   pending = 0;
   /** Whether a field has text that the command has not been sent. */
   isTyping = false;
+  /** The labels of the fields that hold a text which the recipe has refused. */
+  refusedFields = new Set<string>();
   onChange = () => {};
 
   private tree: TreeState = { open: [], closed: [], selected: null };
@@ -33,7 +35,12 @@ export class Editor {
 
   /** Whether closing the tab now could lose an edit. */
   get hasUnsavedEdits(): boolean {
-    return this.isTyping || this.pending > 0 || Boolean(this.view?.recipe.has_edits);
+    return (
+      this.isTyping ||
+      this.refusedFields.size > 0 ||
+      this.pending > 0 ||
+      Boolean(this.view?.recipe.has_edits)
+    );
   }
 
   /** Whether the author has selected a step that the view does not show yet. */
@@ -67,6 +74,13 @@ export class Editor {
       document.activeElement.blur();
     await this.last;
     if (this.refusal && this.refusal !== wasRefused) return;
+
+    const [field] = this.refusedFields;
+    if (field !== undefined) {
+      const message = `Nothing was saved: “${field}” has a text that was refused. Correct it, or press Escape there.`;
+      this.refusal = { message, is_changed_on_disk: false };
+      return this.onChange();
+    }
 
     await this.act(() => ({ kind: "save", text: this.view?.recipe.text ?? "" }));
   }

@@ -1,6 +1,6 @@
 /** The inputs whose value belongs to the recipe. */
 
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import type { Editor } from "./editor.ts";
 
 interface FieldProps {
@@ -22,8 +22,12 @@ export function Field({ editor, label, value, commit, rows, list, placeholder }:
     if (draft === null || !editor.isTyping) return;
     editor.isTyping = false;
     const isTaken = draft === value || (await commit(draft));
-    if (isTaken) setDraft((current) => (current === draft ? null : current));
+    if (!isTaken) return void editor.refusedFields.add(label);
+
+    editor.refusedFields.delete(label);
+    setDraft((current) => (current === draft ? null : current));
   };
+  useEffect(() => () => void editor.refusedFields.delete(label), [editor, label]);
 
   const props = {
     value: draft ?? value,
@@ -37,6 +41,7 @@ export function Field({ editor, label, value, commit, rows, list, placeholder }:
     onKeyDown: (event: KeyboardEvent) => {
       if (event.key === "Escape") {
         editor.isTyping = false;
+        editor.refusedFields.delete(label);
         setDraft(null);
       } else if (event.key === "Enter" && (!rows || event.ctrlKey || event.metaKey)) {
         editor.isTyping = true;

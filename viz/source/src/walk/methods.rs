@@ -57,6 +57,13 @@ impl Walker<'_, '_> {
             _ if is_thread_local_access(call) => {
                 self.external_method(call, &receiver, &name, written)
             }
+            // An impl for an external type forwards to the inherent method of the same name.
+            MethodResolution::Function(index, Ty::Foreign(..))
+                if index == self.function
+                    && matches!(&*call.receiver, Expr::Path(it) if it.path.is_ident("self")) =>
+            {
+                self.external_method(call, &receiver, &name, written)
+            }
             // A function with other parameters only shares the name of the callee.
             MethodResolution::Function(index, _) | MethodResolution::Trait(index, _)
                 if !self.accepts_call(index, call) =>

@@ -311,3 +311,55 @@ fn a_closure_that_is_also_passed_on_gets_no_condition_of_its_one_invocation() {
     let graph = of_recipe(source, "root = 'join'\nshow = ['push', 'inject']");
     assert_eq!(frames(&graph, "push"), [""; 0]);
 }
+
+#[test]
+fn a_comment_at_the_end_of_a_branch_is_no_note_of_the_next() {
+    let source = "
+        pub fn campaign(is_early: bool) -> u8 {
+            if is_early {
+                ask();
+                // The term is not raised yet.
+                1
+            } else {
+                stand();
+                2
+            }
+        }
+        fn ask() { std::fs::read(\"a\").ok(); }
+        fn stand() { std::fs::read(\"b\").ok(); }";
+    assert_eq!(node(&chart(source, "campaign", ""), "stand").note, None);
+}
+
+#[test]
+fn a_call_in_a_returned_future_is_marked() {
+    let source = "
+        use std::future::Future;
+        pub async fn compile() -> impl Future<Output = ()> {
+            build().await;
+            async move { upload().await }
+        }
+        pub fn wrapped() -> impl Future<Output = ()> { async move { upload().await } }
+        async fn build() { std::fs::read(\"a\").ok(); }
+        async fn upload() { std::fs::read(\"b\").ok(); }";
+    let labels = |root| {
+        let graph = chart(source, root, "");
+        let labelled = graph.edges().filter(|(.., edge)| !edge.words.is_empty());
+        Vec::from_iter(
+            labelled.map(|(_, _, to, edge)| (graph.node(to).title.clone(), edge.words.clone())),
+        )
+    };
+    assert_eq!(labels("compile"), [("upload".to_owned(), vec!["in an async block".to_owned()])]);
+    assert_eq!(labels("wrapped"), []);
+}
+
+#[test]
+fn an_impl_for_an_external_type_does_not_call_itself() {
+    let source = "
+        use console::Term;
+        pub trait Screen { fn repaint(&self); }
+        impl Screen for Term { fn repaint(&self) { self.repaint(); note() } }
+        fn note() { std::fs::read(\"a\").ok(); }";
+    let graph = chart(source, "Term::repaint", "");
+    assert!(graph.nodes().all(|(_, node)| !node.identity.contains('#')), "{:?}", names(&graph));
+    assert!(graph.edges().all(|(_, from, to, _)| from != to));
+}

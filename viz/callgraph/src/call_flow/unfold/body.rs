@@ -232,6 +232,9 @@ impl Unfolder<'_, '_> {
                 None => "in a closure".to_owned(),
             });
         }
+        if outline.is_in_detached_future(body, step) {
+            labels.push("in an async block".to_owned());
+        }
         labels.extend(self.wording.short_circuit(function, step));
         labels.extend(self.program.field_use(function, step).map(str::to_owned));
         labels.extend(self.flags(function, step, &call.node));

@@ -421,6 +421,30 @@ fn calls_that_start_in_one_tick_are_concurrent_if_either_may_end_last() {
 }
 
 #[test]
+fn a_short_optional_call_among_concurrent_ones_does_not_follow_them() {
+    let requests = String::from_iter((1..=40).map(|number| {
+        let at = number * 100;
+        let (east, west) = (at + 2, at + 3);
+        let short = match number % 20 {
+            0 => format!("  short {} {}\n", at + 1, at + 20),
+            4 | 8 | 12 | 16 => format!("  short {} {}\n", at + 4, at + 20),
+            _ => String::new(),
+        };
+        format!(
+            "get {at} {}\n  east {east} {}\n  west {west} {}\n{short}",
+            at + 70,
+            at + 40,
+            at + 60
+        )
+    }));
+
+    let graph = chart(&traces(&requests));
+    let (short, ..) = graph.nodes().find(|(_, node)| node.title == "short").unwrap();
+    let (edge, ..) = graph.edges().find(|(_, _, to, _)| *to == short).unwrap();
+    assert!(graph.emphasis.concurrent_edges.contains(&edge));
+}
+
+#[test]
 fn a_call_within_two_calls_of_a_fan_out_is_concurrent_with_it() {
     let shards = String::from_iter((0..20).map(|at| format!("  shard {at} {}\n", 80 + at)));
     let search = format!("search 0 100\n{shards}  ads 25 40");

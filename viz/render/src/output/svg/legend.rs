@@ -298,7 +298,11 @@ fn entries(graph: &Flowchart, shading: &Shading) -> Vec<Entry> {
         }
     }
     let is_tree = graph.is_tree();
+    let mut dashed = graph.edges().filter(|(.., edge)| edge.kind == EdgeKind::Data);
     let edges = match graph.reading {
+        ChartKind::Flow if dashed.all(|(.., edge)| edge.via.as_deref() == Some("name")) => {
+            [(EdgeKind::Call, "call"), (EdgeKind::Data, "possible call")]
+        }
         ChartKind::Flow
             if is_tree && graph.nodes().all(|(_, node)| node.kind == NodeKind::Function) =>
         {
