@@ -19,7 +19,7 @@ pub use crate::peer_storage::{
     ApplyState, PeerStorage, RegionState, conf_state, load_region, load_region_state, load_regions,
     put_region_state,
 };
-pub use crate::raft_kv::record::{record_error, record_write};
+pub use crate::raft_kv::record::{record_error, record_snapshot, record_write};
 pub use crate::raft_kv::{Attempt, SubmittedRead};
 pub use crate::request::LogCommand;
 pub use crate::request::callback::ResponseSlot;

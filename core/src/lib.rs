@@ -132,7 +132,8 @@ pub use request::admin::{
     RollbackMerge, Split, SplitPiece,
 };
 pub use request::callback::{
-    Callback, RaftCommand, ReadMode, ReadResponse, ReadValue, ReadWaits, WriteResponse,
+    Callback, RaftCommand, ReadMode, ReadResponse, ReadValue, ReadWaits, SnapshotFacts,
+    WriteResponse,
 };
 pub use request::policy::{NotLocal, RequestPolicy};
 pub use request::region_snapshot::{KeyValue, RegionSnapshot, ScanRange};

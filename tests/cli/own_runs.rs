@@ -135,6 +135,7 @@ fn each_incident_of_the_gallery_has_its_injected_cause_long_test() {
         ("read_pool", "store_queue 1"),
         ("backoff", "member_down 1"),
         ("stale_read", "apply_lag_replica 3"),
+        ("deposed_leader", "linearizability_violation 1"),
     ];
     assert_eq!(fs::read_dir("examples/incidents").unwrap().count(), incidents.len());
 

@@ -202,6 +202,9 @@ fn the_details_of_a_retried_read_have_its_error() {
 
     let details = raftlens(directory.path(), "explain run/script.otlp.jsonl --verbose");
 
-    expect!["retries, errors              the client retried after an error: stopped"]
-        .assert_eq(&lines_with(&details, ": stopped"));
+    expect![[r#"
+        0 ns  attempt 1 on store 1: stopped         ▏
+        0 ns     0 ns  ├─ attempt 1: stopped                         ▏
+        retries, errors              the client retried after an error: stopped"#]]
+    .assert_eq(&lines_with(&details, ": stopped"));
 }

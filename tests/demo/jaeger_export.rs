@@ -88,6 +88,7 @@ fn demo_traces_are_complete() {
     }
     let slow = shown(&folder.join("slow_reads.jaeger.json"));
     assert!(assert_complete(&slow) > 20);
+    assert!(slow.spans.iter().all(|span| &*span.name != "write"));
 
     // How many reads are slow depends on the machine. Each of them is in that file, and not all others are.
     let reads = |traces: &TraceSet| traces.spans.iter().filter(|span| is_read(span)).count();

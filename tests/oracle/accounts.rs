@@ -382,3 +382,9 @@ fn every_output_has_the_account_of_the_finding_long_test() {
 fn a_lost_read_index_does_not_head_a_wider_fault_medium_test() {
     assert_eq!(check(&LinkScript::generate(163_658), &mut Score::default()), Ok(()));
 }
+
+#[test]
+#[ignore = "medium: slow without optimization"]
+fn the_timeline_counts_requests_that_began_together_medium_test() {
+    assert_eq!(check(&LinkScript::generate(163_874), &mut Score::default()), Ok(()));
+}

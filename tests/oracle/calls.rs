@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use raftlens_analysis::internal::attribution::Attribution;
 use raftlens_store_sim::CallRecord;
 use raftlens_tracer::analysis::{Analysis, Finding, Options, Place, Population, Retain, WaitState};
 use raftlens_tracer::model::TraceSet;
@@ -163,6 +164,22 @@ fn is_harmed(call: &CallRecord) -> bool {
     !call.errors.is_empty() || call.queued_ns >= HARMFUL_WAIT_NS
 }
 
+/// Whether a read has as many attempts as its client made, and each recorded one its store and its error.
+fn has_true_attempts(read: &Attribution, call: &CallRecord, has_failed: bool) -> bool {
+    let attempts = read.attempts();
+    let is_true = |(at, attempt): (usize, &Attribution)| {
+        let failure = attempt.facts.store.zip(attempt.facts.error_type.as_deref());
+        let truth = call.errors.get(read.attempt_number(at) - 1);
+        failure == truth.map(|(node, code)| (*node as i64, *code))
+    };
+
+    // The refusals of followers leave no span from the fifth attempt on.
+    let count = read.attempt_number(attempts.len() - 1);
+    let is_counted =
+        if has_failed { count <= call.errors.len() } else { count == call.errors.len() + 1 };
+    is_counted && attempts.iter().enumerate().all(is_true)
+}
+
 /// Returns the figures of the analysis and the rows in Jaeger that contradict the simulator.
 fn false_waits(truth: &Truth, traces: &TraceSet, analysis: &Analysis) -> Vec<String> {
     let (operations, view) = (operations(traces), JaegerExport::new(traces, analysis).traces);
@@ -177,19 +194,31 @@ fn false_waits(truth: &Truth, traces: &TraceSet, analysis: &Analysis) -> Vec<Str
         let period_ns = &truth.requests[&op].period_ns;
         let [queued_ns, backoff_ns] =
             [WaitState::Queue, WaitState::Backoff].map(|state| waits.in_state_ns(state));
-        let row_ns = |name: &str| rows_ns.get(&(request.trace_id, name)).copied();
+        let own_rows =
+            || rows_ns.range((request.trace_id, "")..).take_while(|it| it.0.0 == request.trace_id);
+        let row_ns = |name: &str| own_rows().find(|it| it.0.1 == name).map(|(_, ns)| *ns);
         let is_drawn =
             |drawn_ns: Option<u64>, ns: u64| drawn_ns.unwrap_or(0).abs_diff(ns) <= ROW_TOLERANCE_NS;
 
-        // The wait of a further attempt may count as backoff.
         let is_right = request.duration_ns == period_ns.end - period_ns.start
-            && backoff_ns >= call.slept_ns
-            && queued_ns <= call.queued_ns
-            && (!call.errors.is_empty() || (queued_ns, backoff_ns) == (call.queued_ns, 0));
-        let has_rows = !is_harmed(call)
-            || is_drawn(row_ns("read pool"), queued_ns)
-                && is_drawn(row_ns("backoff").or(row_ns("retry on the leader")), backoff_ns)
-                && (!waits.facts.is_stale_read() || row_ns("safe-ts check").is_some());
+            && (queued_ns, backoff_ns) == (call.queued_ns, call.slept_ns + call.transit_ns)
+            && has_true_attempts(waits, call, truth.requests[&op].has_failed);
+
+        // An attempt that failed at once is one row, and the backoff has those that do not fit the screen.
+        let gap = if call.slept_ns > 0 { "backoff" } else { "between attempts" };
+        let backoffs = own_rows().filter(|((_, name), _)| name.starts_with(gap));
+        let drawn_backoff_ns: u64 = backoffs.map(|(_, ns)| ns).sum();
+        let has_rows = match call.errors.first() {
+            _ if !is_harmed(call) => true,
+            Some((_, error)) if waits.attempts().len() > 1 => {
+                row_ns(&format!("attempt 1: {error}")).is_some()
+                    && drawn_backoff_ns + ROW_TOLERANCE_NS >= backoff_ns
+            }
+            _ => {
+                is_drawn(row_ns("read pool"), queued_ns)
+                    && (!waits.facts.is_stale_read() || row_ns("safe-ts check").is_some())
+            }
+        };
         if !is_right || !has_rows {
             wrong.push(format!("{op}: {call:?}, but {:?}; rows: {has_rows}", waits.shares));
         }
@@ -214,7 +243,8 @@ fn false_rows(truth: &Truth, traces: &TraceSet, analysis: &Analysis) -> Vec<Stri
     let rows = [
         (&["read"][..], truth.counts.reads),
         (&["response"], truth.counts.reads - truth.counts.failed),
-        (&["backoff", "retry on the leader"], retried),
+        (&["failed attempts"], retried),
+        (&["backoff", "between attempts"], retried),
     ];
 
     let wrong = rows.into_iter().filter(|(titles, count)| drawn(titles) != *count);
@@ -328,4 +358,47 @@ fn several_transfers_are_not_titled_after_one() {
     );
 
     assert_eq!(found, ["leader transfers to stores 1, 2 and 3"]);
+}
+
+#[test]
+fn a_full_pool_names_the_hot_region_and_the_longest_read() {
+    let script = "world tikv regions=8\ngets: repeat 20ms for 3s read leader k regions=all\nrun 1s\n\
+                  repeat 1ms for 100ms read leader k keys=8000 regions=r4";
+    let traces = record(script).1;
+    let analysis = Analysis::from_traces(traces.clone(), &Options::default());
+
+    let first = &analysis.report().findings[0];
+    assert_eq!(first.headline, "read pool on store 1 busy with point reads of region 4");
+    let (_, trace) =
+        first.evidence.iter().find_map(|line| line.split_once("8.00 ms: trace ")).unwrap();
+    let mut named = traces.spans.iter().filter(|span| span.trace_id.to_string() == trace);
+    assert!(
+        named
+            .any(|span| span.attribute("wait.engine_ns").and_then(|it| it.as_int())
+                == Some(8_000_000))
+    );
+}
+
+#[test]
+fn a_lease_that_expired_in_hibernation_says_so() {
+    let lines =
+        "slow * 5ms\nrun 40s\nrepeat 40s for 200s read leader k\nrepeat 100ms for 5s read leader k";
+    assert_eq!(headlines(lines), ["lease expired because the region hibernated"]);
+}
+
+#[test]
+fn a_failover_shows_each_attempt_on_its_store_and_the_election() {
+    let script = "world tikv\nelect n1\nwrite n1 k v\nread leader k\ncrash n1\nread leader k";
+    let traces = record(script).1;
+    let mut options = Options::default();
+    options.retain = Retain::Requests;
+    let view = JaegerExport::new(&traces, &Analysis::from_traces(traces.clone(), &options)).traces;
+
+    let service_of = |start: &str| {
+        let row = view.spans.iter().rfind(|span| span.name.starts_with(start)).unwrap();
+        view.resources[row.resource as usize].service_name().unwrap()
+    };
+    assert_eq!(service_of("attempt 1: stopped"), "store-1");
+    assert_eq!(service_of("attempt"), service_of("election won"));
+    assert!(service_of("attempt") != "store-1" && !service_of("backoff").starts_with("store-"));
 }

@@ -234,3 +234,18 @@ fn a_healthy_request_of_a_rare_kind_gets_no_verdict() {
     assert_eq!(analysis.requests().len(), 33);
     assert!(analysis.requests().iter().all(|request| request.explanation().is_none()));
 }
+
+#[test]
+fn a_store_that_serves_reads_has_not_stopped() {
+    let script = "world seed=163540 voters=5 split=h\nelect n3 r1\nelect n5 r2\n\
+                  a: repeat 21ms for 770ms read n3 a quorum\nb: repeat 21ms for 770ms read n5 k\n\
+                  c: repeat 21ms for 770ms read n2 a replica\nrun 330ms\ncut n1,n3,n4,n5->n2\n\
+                  w: write n3 a v\nrun 212ms\ncrash n3\nx: write n5 k v\nrun 26ms\nrestart n3\nrun 200ms";
+    let run = Run::new(script);
+
+    assert!(!run.findings.is_empty());
+    for finding in &run.findings {
+        let is_healthy = |place: &Place| matches!(place, Place::Store(1 | 4 | 5));
+        assert!(!finding.at_fault.iter().any(is_healthy), "{}", run.headlines());
+    }
+}

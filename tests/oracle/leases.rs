@@ -71,3 +71,12 @@ fn reads_that_ask_for_a_quorum_miss_no_lease_also_if_they_share_a_round() {
     assert_eq!(counts(&budget), [("ReadIndex on request", 30)]);
     assert_eq!(budget.lease_misses, None);
 }
+
+#[test]
+fn hibernation_is_named_where_it_makes_most_reads_miss_the_lease() {
+    let budget = reads("tikv", "run 40s\nrepeat 40s for 800s read n1 k");
+    let misses = budget.lease_misses.unwrap();
+
+    assert!(misses.reason.ends_with("because the region hibernated"), "{misses:?}");
+    assert!(misses.help.contains("hibernate-regions"), "{misses:?}");
+}

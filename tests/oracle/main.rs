@@ -10,7 +10,8 @@
 //!
 //! `maps.rs` draws the same scripts, and `report.rs` recounts their printed reports. `accounts.rs` reads each
 //! finding back from every output, and compares its links with the script. `calls.rs` has scripts of its own,
-//! with a read pool, a client's backoff and stale reads.
+//! with a read pool, a client's backoff and stale reads. `shares.rs` has two overlapping faults, and
+//! `missed_writes.rs` the violations of linearizability.
 //!
 //! `RAFTLENS_ORACLE_SEEDS=5000..6000` runs other seeds. With one seed, its script is printed.
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a test that prints its score")]
@@ -27,10 +28,12 @@ mod link_faults;
 mod links;
 mod map_svg;
 mod maps;
+mod missed_writes;
 mod properties;
 mod report;
 mod run;
 mod scenario;
+mod shares;
 mod stories;
 
 use std::ops::Range;

@@ -76,6 +76,11 @@ impl Truth {
         self.elections.iter().any(|election| election.at_ns > at_ns)
     }
 
+    /// Plays a script without recording it.
+    pub(crate) fn play(script: &str) -> Truth {
+        Truth::play_and(script, &Watch::default(), || {}).0
+    }
+
     /// Plays a script, and calls `at_end` while its stores still run.
     fn play_and<T>(script: &str, watch: &Watch, at_end: impl FnOnce() -> T) -> (Truth, T) {
         let played = play_with(script, &[], |config| {
@@ -197,7 +202,7 @@ impl Run {
     /// Whether it has a harmed read that is healthy in the same script without one fault.
     pub(crate) fn is_harmed_by(&self, scenario: &Scenario, fault: usize) -> bool {
         let script = scenario.script_without(Some(fault));
-        let (without, ()) = Truth::play_and(&script, &Watch::default(), || {});
+        let without = Truth::play(&script);
         !self.truth.harmed.is_subset(&without.harmed)
     }
 

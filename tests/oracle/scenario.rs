@@ -25,6 +25,13 @@ pub(crate) enum Kind {
     Crash,
 }
 
+impl Kind {
+    pub(crate) const ALL: [Kind; 10] = {
+        use Kind::*;
+        [Disk, Apply, Thread, Busy, SlowFrom, SlowTo, CutFrom, CutTo, Isolated, Crash]
+    };
+}
+
 /// One fault. Its size is both its length and the delay that it adds.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Fault {
@@ -36,16 +43,13 @@ pub(crate) struct Fault {
 
 impl Fault {
     fn generate(rng: &mut SmallRng, store: u64, start_ms: u64) -> Fault {
-        use Kind::*;
-        let kinds = [Disk, Apply, Thread, Busy, SlowFrom, SlowTo, CutFrom, CutTo, Isolated, Crash];
-
         // Log-uniform, from below a heartbeat interval to above the deadline of a read.
         let size_ms = (12.0 * 100_f64.powf(rng.random())) as u64;
-        Fault { kind: *kinds.choose(rng).unwrap(), store, start_ms, size_ms }
+        Fault { kind: *Kind::ALL.choose(rng).unwrap(), store, start_ms, size_ms }
     }
 
     /// Returns the commands that begin and end it.
-    fn commands(&self, stores: u64) -> [String; 2] {
+    pub(crate) fn commands(&self, stores: u64) -> [String; 2] {
         let node = format!("n{}", self.store);
         let others = (1..=stores).filter(|other| *other != self.store);
         let others = others.map(|other| format!("n{other}")).collect::<Vec<_>>().join(",");

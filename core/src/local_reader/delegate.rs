@@ -42,6 +42,12 @@ impl ReadProgress {
         self.applied.fetch_max(index, Ordering::Release);
     }
 
+    /// Returns the applied index. A snapshot that was taken before has no acknowledged write beyond it.
+    #[inline]
+    pub(crate) fn applied_index(&self) -> u64 {
+        self.applied.load(Ordering::Acquire)
+    }
+
     /// Whether the commit index is at most `applied_index`.
     pub(crate) fn commit_is_within(&self, applied_index: u64) -> bool {
         self.commit.load(Ordering::Acquire) <= applied_index
@@ -242,7 +248,14 @@ impl ReadDelegate {
                 })
             }
         };
-        ReadResponse { result, term: self.term, mode: Some(mode), waits, trace: None }
+        ReadResponse {
+            result,
+            term: self.term,
+            mode: Some(mode),
+            waits,
+            snapshot: None,
+            trace: None,
+        }
     }
 }
 

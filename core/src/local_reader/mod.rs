@@ -27,14 +27,17 @@ use crate::ids::StoreId;
 use crate::local_reader::delegate::{ReadDelegate, StoreMeta};
 use crate::local_reader::reject::{RejectCounters, RejectReason};
 use crate::local_reader::snapshot_cache::ThreadReadId;
-use crate::request::callback::{Callback, RaftCommand, ReadMode, ReadResponse, ResponseSlot};
+use crate::peer_storage::load_apply_state;
+use crate::request::callback::{
+    Callback, RaftCommand, ReadMode, ReadResponse, ResponseSlot, SnapshotFacts,
+};
 use crate::request::region_snapshot::MaybeShared;
 use crate::request::{RaftCmdRequest, ReadCommand};
 use crate::router::RaftRouter;
 use crate::router::mailbox::TrySendError;
 use crate::router::message::{CasualMessage, PeerMsg};
 use crate::rules::{Rules, fail_point};
-use crate::trace::spans::{enter_function, record, round_span};
+use crate::trace::spans::{enter_function, record, round_span, stage_spans_enabled};
 
 /// State shared by all local readers of a store.
 #[derive(Clone)]
@@ -248,6 +251,9 @@ impl<E: Engine> LocalReader<E> {
             return Err(LocalReadError::NotInLease(reason, took));
         }
 
+        let facts = stage_spans_enabled()
+            .then(|| self.snapshot_facts(read.read_id, delegate, &snapshot, (mode, taken_at)));
+
         let reads_engine = matches!(read.request.read(), Some(ReadCommand::Get { .. }));
         let executes_at = reads_engine.then(|| self.clock.monotonic_raw_now());
         let mut response = delegate.execute(read.request, snapshot, mode);
@@ -255,9 +261,36 @@ impl<E: Engine> LocalReader<E> {
             response.waits.engine = self.clock.monotonic_raw_now().saturating_since(at);
         }
         response.waits.snapshot = took;
+        response.snapshot = facts;
         *read.slot = ResponseSlot::Ready(response);
         self.maybe_renew_lease_advance(delegate, taken_at);
         Ok(())
+    }
+
+    /// Returns what a traced read records of its snapshot.
+    fn snapshot_facts(
+        &self,
+        read_id: Option<&ThreadReadId>,
+        delegate: &ReadDelegate,
+        snapshot: &E::Snapshot,
+        (mode, taken_at): (ReadMode, Instant),
+    ) -> SnapshotFacts {
+        let lease = delegate.leader_lease.as_ref();
+        let mut facts = SnapshotFacts {
+            applied_index: delegate.progress.applied_index(),
+            lease_remaining_ns: lease.and_then(|lease| lease.remaining_ns(taken_at)),
+            batch_age: None,
+        };
+
+        // A shared snapshot is older than that index, and may have been taken for another region.
+        if mode == ReadMode::LeaseShared {
+            if let Ok(Some(state)) = load_apply_state(snapshot, delegate.region.region_id()) {
+                facts.applied_index = state.applied_index;
+            }
+            let now = self.clock.monotonic_raw_now();
+            facts.batch_age = read_id.map(|id| now.saturating_since(id.create_time));
+        }
+        facts
     }
 
     /// Takes an engine snapshot and then reads the clock, or reuses both from its batch.

@@ -37,6 +37,8 @@ pub struct Hibernation {
     missing_ticks: usize,
     /// Ticks since it began to hibernate.
     asleep_ticks: usize,
+    /// Whether the lease ran out during the last hibernation, and has not been renewed since.
+    pub(super) has_let_lease_expire: bool,
     /// The leader's pending hibernation request.
     request: Option<HibernateRequest>,
 }
@@ -187,11 +189,17 @@ impl<E: Engine> Peer<E> {
 
     /// Ends hibernation and resets the idle counter.
     pub(crate) fn wake(&mut self, ctx: &mut PollContext<E>, by: WokenBy) {
-        let Hibernation { is_asleep, missing_ticks, .. } = std::mem::take(&mut self.hibernation);
+        let Hibernation { is_asleep, missing_ticks, has_let_lease_expire, .. } =
+            std::mem::take(&mut self.hibernation);
         if !is_asleep {
+            self.hibernation.has_let_lease_expire = has_let_lease_expire;
             return;
         }
         if self.is_leader() {
+            // A leader that does not renew by tick loses an idle lease when it is awake too.
+            let has_lease = self.leader_lease.remaining_ns(ctx.now).is_some_and(|ns| ns > 0);
+            self.hibernation.has_let_lease_expire = !has_lease && ctx.config.renew_lease_by_tick;
+
             // Followers may have woken first, and their election timers are running.
             return self.raft_group.ping();
         }

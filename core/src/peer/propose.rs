@@ -39,6 +39,7 @@ impl<E: Engine> Peer<E> {
                 wait.poller_ns = tracing::field::Empty,
                 poller.region_id = tracing::field::Empty,
                 read.policy = tracing::field::Empty,
+                lease.expired_in = self.hibernation.has_let_lease_expire.then_some("hibernation"),
             )
         };
         dequeued.parts.record(&span);

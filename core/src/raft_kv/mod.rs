@@ -298,7 +298,8 @@ impl<E: Engine> RaftKv<E> {
                 later: "read.mode", "reject.reason", "wait.reader_snapshot_ns", "wait.mailbox_ns",
                 "wait.quorum_ns", "wait.apply_ns", "wait.snapshot_ns", "wait.engine_ns", "engine.thread",
                 "engine.block_reads", "engine.block_read_ns", "engine.tombstones", "engine.keys",
-                "read.index_only", "otel.status_code", "error.type", "error"
+                "snapshot.applied_index", "lease.remaining_ns", "read.batch_age_ns", "read.index_only",
+                "otel.status_code", "error.type", "error"
             )
         };
         if matches!(read, ReadCommand::ReadIndex) {
@@ -399,7 +400,7 @@ impl<E: Engine> RaftKv<E> {
         response: ReadResponse<E::Snapshot>,
         range: &ScanRange,
     ) -> ReadResponse<E::Snapshot> {
-        let ReadResponse { result, term, mode, mut waits, trace } = response;
+        let ReadResponse { result, term, mode, mut waits, snapshot, trace } = response;
         let result = match result {
             Ok(ReadValue::Snapshot(snapshot)) => span.in_scope(|| {
                 let clock = self.router.clock().as_ref();
@@ -413,7 +414,7 @@ impl<E: Engine> RaftKv<E> {
             }),
             other => other,
         };
-        ReadResponse { result, term, mode, waits, trace }
+        ReadResponse { result, term, mode, waits, snapshot, trace }
     }
 
     /// The response to a read that timed out.

@@ -8,7 +8,9 @@ use crate::error::Error;
 use crate::ids::{RegionId, StoreId};
 use crate::local_reader::LocalRejection;
 use crate::raft_kv::Attempt;
-use crate::request::callback::{ReadMode, ReadResponse, ReadValue, ReadWaits, WriteResponse};
+use crate::request::callback::{
+    ReadMode, ReadResponse, ReadValue, ReadWaits, SnapshotFacts, WriteResponse,
+};
 use crate::trace::context::{HandOver, Tracer};
 use crate::trace::spans::{record_fields, stage_span};
 
@@ -36,7 +38,7 @@ pub(crate) fn record_outcome<S>(
     if span.is_disabled() {
         return;
     }
-    let waits = &response.waits;
+    let (waits, facts) = (&response.waits, response.snapshot);
     match (&response.result, response.mode) {
         (Err(_), _) if attempt == Attempt::First => {}
         // `record_fields!` knows only the callsite of `async_snapshot`. The stages have the other waits.
@@ -46,6 +48,7 @@ pub(crate) fn record_outcome<S>(
             span.record("wait.snapshot_ns", waits.snapshot.as_nanos() as i64);
             span.record("wait.engine_ns", waits.engine.as_nanos() as i64);
             span.record("engine.thread", reader);
+            record_snapshot(span, response.snapshot);
             if waits.usage.block_reads > 0 {
                 span.record("engine.block_reads", waits.usage.block_reads as i64);
             }
@@ -56,6 +59,9 @@ pub(crate) fn record_outcome<S>(
                 span,
                 of_mode: "read.mode" = mode.as_str(),
                 of_snapshot: "wait.snapshot_ns" = waits.snapshot.as_nanos() as i64,
+                of_index: "snapshot.applied_index" = facts.map(|it| it.applied_index as i64),
+                of_lease: "lease.remaining_ns" = facts.and_then(|it| it.lease_remaining_ns),
+                of_batch: "read.batch_age_ns" = facts.and_then(batch_age_ns),
             );
             // The holder of a snapshot reads the engine later.
             if !matches!(value, ReadValue::Snapshot(_)) {
@@ -63,7 +69,7 @@ pub(crate) fn record_outcome<S>(
             }
         }
         (Ok(_), mode) => {
-            record_raft_read(span, mode.unwrap_or(ReadMode::ReadIndex), waits);
+            record_raft_read(span, mode.unwrap_or(ReadMode::ReadIndex), waits, facts);
             record_engine(span, waits, reader);
             tracer.link(span, response.trace, HandOver::Callback);
         }
@@ -71,7 +77,22 @@ pub(crate) fn record_outcome<S>(
     }
 }
 
-fn record_raft_read(span: &tracing::Span, mode: ReadMode, waits: &ReadWaits) {
+fn batch_age_ns(facts: SnapshotFacts) -> Option<i64> {
+    facts.batch_age.map(|age| age.as_nanos() as i64)
+}
+
+/// Records the snapshot of a read on the span of an attempt.
+pub fn record_snapshot(span: &tracing::Span, facts: Option<SnapshotFacts>) {
+    span.record("snapshot.applied_index", facts.map(|it| it.applied_index as i64));
+    span.record("lease.remaining_ns", facts.and_then(|it| it.lease_remaining_ns));
+}
+
+fn record_raft_read(
+    span: &tracing::Span,
+    mode: ReadMode,
+    waits: &ReadWaits,
+    facts: Option<SnapshotFacts>,
+) {
     record_fields!(
         span,
         of_mode: "read.mode" = mode.as_str(),
@@ -79,6 +100,7 @@ fn record_raft_read(span: &tracing::Span, mode: ReadMode, waits: &ReadWaits) {
         of_quorum: "wait.quorum_ns" = waits.quorum.as_nanos() as i64,
         of_apply: "wait.apply_ns" = waits.apply.as_nanos() as i64,
         of_snapshot: "wait.snapshot_ns" = waits.snapshot.as_nanos() as i64,
+        of_index: "snapshot.applied_index" = facts.map(|it| it.applied_index as i64),
     );
 }
 
@@ -120,6 +142,7 @@ pub(crate) fn write_span(
         raft.store_id = store.map(|store| store.0 as i64),
         raft.region_id = region.map(|region| region.0 as i64),
         write.keys = keys.map(|keys| keys as i64),
+        write.index = Empty,
         otel.status_code = Empty,
         error.type = Empty,
         error = Empty,
@@ -136,10 +159,12 @@ pub fn record_write(
     tracer.link(span, response.trace, HandOver::Callback);
     // Entered again because a span ends at its last exit.
     let _entered = span.enter();
-    if let Err(error) = &response.result
-        && attempt != Attempt::First
-    {
-        record_error(span, error);
+    match &response.result {
+        Ok(index) => {
+            span.record("write.index", *index as i64);
+        }
+        Err(_) if attempt == Attempt::First => {}
+        Err(error) => record_error(span, error),
     }
 }
 
@@ -164,6 +189,9 @@ pub(crate) fn attempt_span(store: Option<StoreId>, region: Option<RegionId>) -> 
         wait.engine_ns = Empty,
         engine.thread = Empty,
         engine.block_reads = Empty,
+        snapshot.applied_index = Empty,
+        lease.remaining_ns = Empty,
+        write.index = Empty,
         otel.status_code = Empty,
         error.type = Empty,
         error = Empty,

@@ -80,15 +80,28 @@ pub struct ReadResponse<S> {
     pub mode: Option<ReadMode>,
     /// Time spent in each wait state.
     pub waits: ReadWaits,
+    /// The state that it was served from; `None` for an error.
+    pub snapshot: Option<SnapshotFacts>,
     /// The span that produced the response.
     pub trace: Option<TraceContext>,
+}
+
+/// What a read records of its snapshot. With the index of each write, that shows a read that missed one.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SnapshotFacts {
+    /// The applied index of its region.
+    pub applied_index: u64,
+    /// The time left on the lease when the local reader took it, in nanoseconds.
+    pub lease_remaining_ns: Option<i64>,
+    /// For a snapshot that a batch shares, the time since that batch arrived.
+    pub batch_age: Option<Duration>,
 }
 
 impl<S> ReadResponse<S> {
     /// Creates an error response.
     pub fn error(error: Error, term: u64) -> Self {
         let (mode, waits, trace) = (None, ReadWaits::default(), None);
-        ReadResponse { result: Err(error), term, mode, waits, trace }
+        ReadResponse { result: Err(error), term, mode, waits, snapshot: None, trace }
     }
 }
 
@@ -224,6 +237,7 @@ impl<S> Callback<S> {
                     term: 0,
                     mode: None,
                     waits: ReadWaits::default(),
+                    snapshot: None,
                     trace: response.trace,
                 };
                 deliver(reply_to, &mut ResponseSlot::Ready(response));

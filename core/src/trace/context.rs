@@ -158,7 +158,8 @@ impl Tracer {
         self.propagator.on_crash(store);
     }
 
-    pub(crate) fn context_of(&self, span: &Span) -> Option<TraceContext> {
+    #[doc(hidden)]
+    pub fn context_of(&self, span: &Span) -> Option<TraceContext> {
         if span.is_disabled() { None } else { self.propagator.context_of(span) }
     }
 

@@ -5,11 +5,11 @@ use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::analysis::Analysis;
+use raftlens_tracer::analysis::{Analysis, Population};
 use raftlens_tracer::format;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_views::internal::jaeger_export::JaegerExport;
-use raftlens_views::internal::selection::{Selection, Slow, typical_traces};
+use raftlens_views::internal::selection::{Selected, Selection, Slow, typical_traces};
 use raftlens_viz::Engine;
 use raftlens_viz::page::Page;
 use raftlens_viz::sequence::{self, Sequence};
@@ -76,11 +76,15 @@ pub(crate) fn write(
     written.extend(charts);
     let selection = Selection { slow: Some(Slow::Usual), ..Selection::default() };
     // If a whole class of reads was slow, the slowest are not outliers, but users still want them.
-    let mut extra: Vec<TraceId> =
-        slowest_reads(&analysis).chain(typical_traces(&analysis)).collect();
-    extra.extend(incident.map(|incident| incident.read.trace_id));
+    let mut selected = Selected::slow(&analysis);
+    selected.traces.extend(slowest_reads(&analysis).chain(typical_traces(&analysis)));
+    for write in analysis.requests().iter().filter(|it| it.population == Population::Writes) {
+        selected.traces.remove(&write.trace_id);
+    }
+    selected.traces.extend(incident.map(|incident| incident.read.trace_id));
+
     let mut exported = traces.clone();
-    let selected = selection.for_export(&mut exported, Some(&analysis), &extra);
+    selection.annotator(&selected, &analysis).annotate(&mut exported);
     let mut slow = selected.only(JaegerExport::new(&exported, &analysis).traces);
     for span in &mut slow.spans {
         span.links.retain(|link| selected.traces.contains(&link.trace_id));
@@ -105,10 +109,13 @@ pub(crate) fn write(
     Ok(written)
 }
 
-/// Trace IDs of the slowest reads and writes.
+/// Trace IDs of the slowest reads.
 fn slowest_reads(analysis: &Analysis) -> impl Iterator<Item = TraceId> {
-    let mut reads: Vec<_> =
-        analysis.requests().iter().filter(|request| request.waits().is_some()).collect();
+    let mut reads: Vec<_> = analysis
+        .requests()
+        .iter()
+        .filter(|request| request.population == Population::Reads)
+        .collect();
     reads.sort_by_key(|read| Reverse(read.duration_ns));
     reads.into_iter().take(SLOWEST_READS).map(|read| read.trace_id)
 }

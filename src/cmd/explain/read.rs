@@ -12,7 +12,7 @@ use raftlens_analysis::internal::show::short_id;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_tracer::analysis::{
-    Analysis, Confidence, Explanation, Population, Request, WaitState,
+    Analysis, Cause, Confidence, Explanation, OtherCause, Population, Request, WaitState,
 };
 use raftlens_tracer::model::ArcStr;
 use raftlens_views::internal::jaeger_export::JaegerExport;
@@ -108,10 +108,19 @@ fn render(
     let mut logged = problems(assembly, read.root);
     logged.retain(|(problem, _)| problem.kind != ProblemKind::Failure);
     findings::render_problems(document, &logged);
-    verdict(document, analysis, request);
+    if let Some(missed) = request.missed_write() {
+        let cause = Cause::LinearizabilityViolation;
+        document.finding(format!("cause[{}]", cause.as_str()), missed.headline());
+        for line in missed.evidence() {
+            document.item(line);
+        }
+    }
+    if request.missed_write().is_none() || request.explanation().is_some() {
+        verdict(document, analysis, request);
+    }
 
     if !request.is_logged() {
-        document.blank().table(super::waits::table(read));
+        document.blank().table(super::waits::table(read, request));
     }
 
     if let Some(times) = read.statement_times() {
@@ -142,14 +151,16 @@ fn render(
     document.blank();
 
     // The ordinary latency tail has no cause to give advice on.
-    if let Some(explanation) = request.explanation().filter(|_| !request.is_tail()) {
+    if request.missed_write().is_some() {
+        document.help(Cause::LinearizabilityViolation.next_step());
+    } else if let Some(explanation) = request.explanation().filter(|_| !request.is_tail()) {
         document.help(explanation.help);
     }
 }
 
 /// Adds the cause with its evidence. It has a label only if `raftlens slow` has that cause.
 fn verdict(document: &mut Document, analysis: &Analysis, request: &Request) {
-    let Some(Explanation { headline, confidence, evidence, wait_state, .. }) =
+    let Some(Explanation { headline, confidence, evidence, wait_state, others, .. }) =
         request.explanation()
     else {
         document.blank().paragraph(NOT_SLOW);
@@ -172,6 +183,10 @@ fn verdict(document: &mut Document, analysis: &Analysis, request: &Request) {
         |line: &&String| longest.as_ref().is_some_and(|start| line.starts_with(start));
     for line in evidence.iter().filter(|line| !is_in_table(line)) {
         document.item(line);
+    }
+    for OtherCause { explanation, lost_ns, .. } in others {
+        let (lost, label) = (write_duration(*lost_ns), explanation.label);
+        document.item(format!("{lost} of it went to cause[{label}]: {}", explanation.headline));
     }
 }
 
@@ -205,9 +220,11 @@ fn summary(
 pub(super) fn as_json(request: &Request) -> Value {
     let mut object = crate::cmd::slow::json::request(request);
     if let Some(read) = request.waits() {
-        let shares = read.by_state().filter(|(_, ns)| *ns > 0);
-        object["shares"] =
-            shares.map(|(state, ns)| json!({"state": state.as_str(), "ns": ns})).collect();
+        object["shares"] = shares_as_json(read);
+        if !read.retried.is_empty() {
+            object["attempts"] =
+                (0..read.retried.len()).map(|at| attempt_as_json(read, at)).collect();
+        }
         if let Some(times) = read.statement_times() {
             object["statement_rows"] = json!(times.rows());
         }
@@ -216,7 +233,47 @@ pub(super) fn as_json(request: &Request) -> Value {
             .map(|(what, answer)| json!({"what": what, "answer": answer}))
             .collect();
     }
+
+    let others = request.explanation().map_or(&[][..], |it| &it.others);
+    if !others.is_empty() {
+        object["other_causes"] = others.iter().map(other_cause_as_json).collect();
+    }
+    if let Some(missed) = request.missed_write() {
+        object["missed_write"] = json!({
+            "trace_id": missed.write.trace_id.to_string(),
+            "store_id": missed.write.store,
+            "index": missed.write.index,
+            "applied_index": missed.applied_index,
+            "gap_ns": missed.gap_ns(),
+        });
+    }
     object
+}
+
+fn shares_as_json(read: &Attribution) -> Value {
+    let shares = read.by_state().filter(|(_, ns)| *ns > 0);
+    shares.map(|(state, ns)| json!({"state": state.as_str(), "ns": ns})).collect()
+}
+
+fn attempt_as_json(request: &Attribution, index: usize) -> Value {
+    let attempt = &request.retried[index];
+    json!({
+        "number": request.attempt_number(index),
+        "store_id": attempt.facts.store,
+        "start_ns": attempt.start_ns,
+        "duration_ns": attempt.duration_ns,
+        "error": attempt.facts.error_name(),
+        "shares": shares_as_json(attempt),
+    })
+}
+
+fn other_cause_as_json(OtherCause { explanation, lost_ns, .. }: &OtherCause) -> Value {
+    json!({
+        "cause": explanation.cause.counted_as().as_str(),
+        "at_fault": explanation.at_fault,
+        "verdict": explanation.headline,
+        "lost_ns": lost_ns,
+    })
 }
 
 /// Returns the text label for a JSON key of [`answers`].
@@ -233,10 +290,10 @@ fn label(key: &'static str) -> &'static str {
     }
 }
 
-/// Describes each step of the read path from the read's trace alone, under its JSON key. Missing
+/// Describes each step of the last attempt from the read's trace alone, under its JSON key. Missing
 /// data is marked as not recorded.
-fn answers(read: &Attribution) -> Vec<(&'static str, String)> {
-    let facts = &read.facts;
+fn answers(request: &Attribution) -> Vec<(&'static str, String)> {
+    let (read, facts) = (request.last_attempt(), &request.last_attempt().facts);
     let not_recorded = || "not recorded".to_owned();
     let text = |value: &Option<ArcStr>| value.as_deref().map_or_else(not_recorded, str::to_owned);
     let time = |state| write_duration(read.in_state_ns(state));
@@ -259,8 +316,8 @@ fn answers(read: &Attribution) -> Vec<(&'static str, String)> {
         .collect();
     let requests: Vec<_> = facts.read_index_requests_ns.iter().map(|at| since(*at)).collect();
     let retries = match (requests.len(), &facts.error) {
-        (0 | 1, None) if facts.is_retried() => {
-            format!("the client retried after an error: {}", text(&facts.reject))
+        (0 | 1, None) if request.facts.is_retried() => {
+            format!("the client retried after an error: {}", text(&request.facts.reject))
         }
         (0 | 1, None) => "none recorded".to_owned(),
         (0 | 1, Some(error)) => error.to_string(),

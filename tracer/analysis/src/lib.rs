@@ -43,11 +43,11 @@ mod stats;
 mod tuning;
 
 pub use analysis::{
-    Analysis, Basis, Budget, BudgetRow, Cause, CauseRow, CauseTable, Change, Class, Component,
-    ComponentPart, Confidence, Counts, Details, Explanation, Filter, Finding, Gap, GapKind, Impact,
-    Input, InputError, LeaseMisses, LongestRequest, Moment, Novelty, OperationLatency, Options,
-    Pattern, Place, Population, Predicate, ReadModeRow, ReasonKind, Report, Request, RequestRate,
-    Retain, Section, ServiceDetails, ShareOf, SpanMapping, StepOperations, StoreDetails, Test,
-    Unit, analyze,
+    AcknowledgedWrite, Analysis, Basis, Budget, BudgetRow, Cause, CauseRow, CauseTable, Change,
+    Class, Component, ComponentPart, Confidence, Counts, Details, Election, Explanation, Filter,
+    Finding, Gap, GapKind, Impact, Input, InputError, LeaseMisses, LongestRequest, MissedWrite,
+    Moment, Novelty, OperationLatency, Options, OtherCause, Pattern, Place, Population, Predicate,
+    ReadModeRow, ReasonKind, Report, Request, RequestRate, Retain, Section, ServiceDetails,
+    ShareOf, SpanMapping, StepOperations, StoreDetails, Test, Unit, analyze,
 };
 pub use raftlens_model::WaitState;

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use raftlens_model::internal::view::Key;
 use raftlens_model::{Attribute, SpanId, TraceSet, Value};
 
 /// The attribute with the number of a request, as the event log has it.
@@ -56,9 +57,21 @@ impl Export {
         for span in &mut batch.spans {
             let of_links = span.links.iter_mut().map(|link| &mut link.trace_id);
             for id in of_links.chain([&mut span.trace_id]) {
-                // Viewers show only the first digits, so those depend on the trace too.
-                id.0 ^= u128::from(self.hash.wrapping_mul(id.0 as u64)) << 64;
+                id.0 = self.distinct_id(id.0);
+            }
+
+            let mut names_trace =
+                span.attributes.iter_mut().filter(|it| it.key == Key::PoolTrace.as_str());
+            if let Some(Attribute { value, .. }) = names_trace.next()
+                && let Some(id) = value.as_str().and_then(|hex| u128::from_str_radix(hex, 16).ok())
+            {
+                *value = Value::Str(format!("{:032x}", self.distinct_id(id)).into());
             }
         }
+    }
+
+    fn distinct_id(&self, trace_id: u128) -> u128 {
+        // Viewers show only the first digits, so those depend on the trace too.
+        trace_id ^ u128::from(self.hash.wrapping_mul(trace_id as u64)) << 64
     }
 }

@@ -48,5 +48,5 @@ pub mod viewer {
 }
 
 pub mod waits {
-    pub use crate::waits::{Wait, median, subject, waits};
+    pub use crate::waits::{Wait, attempts, median, subject, waits};
 }

@@ -14,6 +14,7 @@
 #![forbid(unsafe_code)]
 #![allow(missing_docs, reason = "only the other crates of raftlens use its items")]
 
+mod attempts;
 mod export;
 mod incident;
 #[doc(hidden)]

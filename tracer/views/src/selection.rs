@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use foldhash::fast::RandomState;
 use raftlens_analysis::internal::stats::span_hash;
-use raftlens_analysis::{Analysis, Class, Options, Request};
+use raftlens_analysis::{Analysis, Options, Request};
 use raftlens_model::internal::view::{Key, SpanView as _};
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
@@ -142,7 +142,7 @@ pub fn typical_traces(analysis: &Analysis) -> Vec<TraceId> {
         Some((facts.is_write(), facts.store, facts.mode.clone()))
     };
     let (slow, mut normal): (Vec<&Request>, Vec<&Request>) =
-        analysis.requests().iter().partition(|request| request.class >= Class::Slow);
+        analysis.requests().iter().partition(|request| request.is_harmed());
     let slow_kinds: BTreeSet<_> = slow.into_iter().filter_map(kind).collect();
 
     normal.sort_by_cached_key(|request| span_hash(request.trace_id, SpanId::default()));
@@ -163,7 +163,7 @@ fn slow_traces(analysis: &Analysis, is_among: &dyn Fn(&TraceId) -> bool) -> Sele
     let slow = analysis
         .requests()
         .iter()
-        .filter(|request| request.class >= Class::Slow && is_among(&request.trace_id));
+        .filter(|request| request.is_harmed() && is_among(&request.trace_id));
     let mut traces: HashSet<TraceId, RandomState> =
         slow.clone().map(|request| request.trace_id).collect();
 

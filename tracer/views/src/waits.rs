@@ -1,9 +1,13 @@
 //! Divides one read or write into its waits, and names it, for the text and the diagram alike.
 
+use std::borrow::Cow;
 use std::ops::Range;
 
+use crate::attempts::{election_steps, shown};
+use raftlens_analysis::Request;
 use raftlens_analysis::internal::attribution::{Attribution, RETRIED, ReadKind};
-use raftlens_analysis::internal::stats::periods::length;
+use raftlens_analysis::internal::results::figures::count;
+use raftlens_analysis::internal::stats::periods::{Period, length};
 use raftlens_model::WaitState;
 use raftlens_model::internal::duration::write_duration;
 
@@ -14,7 +18,7 @@ pub(crate) use raftlens_analysis::internal::results::mode_label;
 #[non_exhaustive]
 pub struct Wait {
     /// Its name.
-    pub name: &'static str,
+    pub name: Cow<'static, str>,
     /// Its intervals, in nanoseconds since the Unix epoch.
     pub periods_ns: Vec<Range<u64>>,
     /// The wait states that it consists of, if it has another name than they have.
@@ -25,7 +29,7 @@ impl Wait {
     /// Joins several waits into one of another name.
     pub fn joined(name: &'static str, waits: Vec<Wait>) -> Wait {
         let periods_ns = waits.into_iter().flat_map(|wait| wait.periods_ns).collect();
-        Wait { name, periods_ns, parts: Vec::new() }
+        Wait { name: name.into(), periods_ns, parts: Vec::new() }
     }
 
     /// Returns its time in nanoseconds.
@@ -47,11 +51,39 @@ pub fn waits(read: &Attribution) -> Vec<Wait> {
     waits
 }
 
+/// Returns the attempts and backoffs of a retried request, each with its waits as parts. They add up to its latency.
+pub fn attempts(read: &Attribution, request: &Request) -> Vec<Wait> {
+    let lasting = |name: String, period: Period, parts| Wait {
+        name: name.into(),
+        periods_ns: vec![period],
+        parts,
+    };
+
+    let mut rows = Vec::new();
+    for attempt in shown(read, request) {
+        let (own, facts) = (attempt.waits, &attempt.waits.facts);
+        let store = facts.store.map(|store| format!(" on store {store}")).unwrap_or_default();
+        let mode = facts.mode.as_deref().filter(|_| !facts.is_write()).map(mode_label);
+        let outcome = facts.error_name().or(mode.as_deref()).map(|outcome| format!(": {outcome}"));
+        let name = format!("{}{store}{}", attempt.name(), outcome.unwrap_or_default());
+        rows.push(lasting(name, own.start_ns..own.end_ns(), waits(own)));
+
+        if !attempt.backoff.is_empty() {
+            let steps = election_steps(request.elections(), &attempt.backoff).into_iter();
+            let parts = steps.map(|it| {
+                lasting(format!("{} on store {}", it.name, it.store), it.period, Vec::new())
+            });
+            rows.push(lasting(attempt.backoff_name(), attempt.backoff.clone(), parts.collect()));
+        }
+    }
+    rows
+}
+
 /// Adds an interval to the wait of this name, and returns that wait.
 fn extend<'a>(waits: &'a mut Vec<Wait>, name: &'static str, time_ns: Range<u64>) -> &'a mut Wait {
     let at = waits.iter().position(|wait| wait.name == name).unwrap_or(waits.len());
     if at == waits.len() {
-        waits.push(Wait { name, periods_ns: Vec::new(), parts: Vec::new() });
+        waits.push(Wait { name: name.into(), periods_ns: Vec::new(), parts: Vec::new() });
     }
     waits[at].periods_ns.push(time_ns);
     &mut waits[at]
@@ -84,15 +116,17 @@ pub fn subject(read: &Attribution) -> String {
     let (facts, noun) = (&read.facts, noun(read));
     let store = facts.store.map(|store| format!(" on store {store}")).unwrap_or_default();
 
+    if !read.retried.is_empty() {
+        return format!(
+            "{noun} with {}",
+            count(read.attempt_number(read.retried.len() - 1), "attempt")
+        );
+    }
+
     // A read that failed with its only attempt has that mode too.
     let has_retried = facts.error.is_none() || read.in_state_ns(WaitState::Backoff) > 0;
     let mode =
         facts.mode.as_deref().filter(|mode| *mode != noun && (has_retried || *mode != RETRIED));
-
-    // The attempts of such a client need not have made any ReadIndex.
-    if mode == Some(RETRIED) && facts.has_client_side_steps() {
-        return format!("{noun}{store} (retried)");
-    }
     format!(
         "{noun}{store}{}",
         mode.map(|mode| format!(" ({})", mode_label(mode))).unwrap_or_default()

@@ -170,7 +170,8 @@ pub(crate) type IsNormal<'a> = &'a dyn Fn(&Span) -> Option<bool>;
 pub(crate) const UNJUDGED: IsNormal<'static> = &|_| None;
 
 pub(crate) fn is_normal(analysis: &Analysis, span: &Span) -> Option<bool> {
-    analysis.request(span).map(|request| request.explanation().is_none() || request.is_tail())
+    let request = analysis.request(span)?;
+    Some(request.missed_write().is_none() && (request.explanation().is_none() || request.is_tail()))
 }
 
 /// Looks the waits up in an analysis.

@@ -9,7 +9,9 @@ use crate::peer::fsm::Dequeued;
 use crate::peer::read::apply_reads::{apply_wait_span, record_apply};
 use crate::peer::{LaggingRead, Peer};
 use crate::request::RaftCmdRequest;
-use crate::request::callback::{RaftCommand, ReadMode, ReadResponse, ReadValue, ReadWaits};
+use crate::request::callback::{
+    RaftCommand, ReadMode, ReadResponse, ReadValue, ReadWaits, SnapshotFacts,
+};
 use crate::request::checks::check_region_epoch;
 use crate::rules::fail_point;
 use crate::trace::context::HandOver;
@@ -106,7 +108,11 @@ impl<E: Engine> Peer<E> {
         let result: Result<ReadValue<E::Snapshot>, Error> =
             if check_epoch { self.check_epoch_after_wait(request) } else { Ok(()) }
                 .and_then(|()| ctx.execute(request, &region, read_index, &mut waits));
-        ReadResponse { result, term: self.term(), mode: None, waits, trace: None }
+
+        let applied_index = self.storage().applied_index();
+        let snapshot = matches!(result, Ok(ReadValue::Value(_) | ReadValue::Snapshot(_)))
+            .then(|| SnapshotFacts { applied_index, ..SnapshotFacts::default() });
+        ReadResponse { result, term: self.term(), mode: None, waits, snapshot, trace: None }
     }
 
     /// A read that has waited may have been overtaken by a split or a merge, after which this region no longer

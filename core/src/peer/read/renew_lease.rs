@@ -55,6 +55,7 @@ impl<E: Engine> Peer<E> {
         // Count from the send time, never from the acknowledgement (rule L1).
         let send_at = fail_point!(self, L1, time_of_ack, ctx).unwrap_or(send_at);
         self.leader_lease.renew(send_at, by);
+        self.hibernation.has_let_lease_expire = false;
         if let Some(remote) = self.leader_lease.maybe_new_remote_lease(self.term()) {
             self.publish(ctx, Progress::LeaderLease(remote));
         }

@@ -227,8 +227,14 @@ impl Analysis {
                 waits.duration_ns,
             );
             request.class = if has_all_slow { Class::Normal } else { Class::Unclassified };
-            request.in_store =
-                Some(Box::new(InStore { waits, leaders: None, quorum: None, logged_leader: None }));
+            request.in_store = Some(Box::new(InStore {
+                waits,
+                leaders: None,
+                quorums: Vec::new(),
+                elections: Vec::new(),
+                missed_write: None,
+                logged_leader: None,
+            }));
             requests.insert(root, request);
         }
         requests

@@ -41,13 +41,14 @@ use crate::results::logs::LogReport;
 use crate::results::report::Scope;
 use crate::stats::regression_gate::WorseThan;
 
+pub use crate::attribution::timeline::acknowledged::AcknowledgedWrite;
 pub use crate::prepare::filter::Filter;
 pub use crate::prepare::inputs::{Input, InputError};
 pub use crate::prepare::mapping::SpanMapping;
 pub use crate::prepare::period::Moment;
-pub use crate::requests::explanation::Explanation;
-pub use crate::requests::explanation::Subject;
-pub use crate::requests::request::{Class, Request};
+pub use crate::requests::explanation::{Explanation, OtherCause, Subject};
+pub use crate::requests::missed_write::MissedWrite;
+pub use crate::requests::request::{Class, Election, Request};
 pub use crate::results::budget::{
     Budget, BudgetRow, LongestRequest, OperationLatency, Population, StepOperations,
 };
@@ -154,6 +155,7 @@ impl Analysis {
             requests.extend(in_stores);
             requests.sort_by_key(Request::key);
             report::link_requests(&mut report, &mut requests);
+            report::link_missed_writes(&report, &totals, &mut requests);
 
             // The median of an export is that of its slow requests.
             if totals.paths.is_export {

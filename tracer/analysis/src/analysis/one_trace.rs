@@ -37,6 +37,9 @@ impl Analysis {
             }
         }
 
+        let missed = self.requests_in(trace).iter().filter_map(Request::missed_write);
+        wanted.extend(missed.map(|missed| missed.write.trace_id));
+
         let spans = all.spans.iter().filter(|span| wanted.contains(&span.trace_id));
         TraceSet { resources: all.resources.clone(), spans: spans.cloned().collect() }
     }

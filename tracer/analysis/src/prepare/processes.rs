@@ -51,6 +51,11 @@ impl Processes {
         self.stores.get(&process).into_iter().flatten().copied()
     }
 
+    /// Iterates over the stores of each process that has several.
+    pub(crate) fn groups(&self) -> impl Iterator<Item = &BTreeSet<i64>> {
+        self.stores.values().filter(|stores| stores.len() > 1)
+    }
+
     /// Returns the store of a resource's process, if it runs exactly one.
     pub(crate) fn only_store(&self, resource: u32) -> Option<i64> {
         let mut stores = self.stores(self.id(resource));

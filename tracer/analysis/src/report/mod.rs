@@ -59,6 +59,9 @@ pub(crate) fn build(totals: &Totals, logged: Option<&LoggedFindings>) -> Report 
         on_requests,
     ]);
 
+    // A wrong result is worse than any delay.
+    findings.splice(..0, reads.missed_writes.finding(&totals.clocks));
+
     for finding in &mut findings {
         finding.impact.period_ns = period_ns(&finding.windows_ns);
 
@@ -120,10 +123,11 @@ fn add_cause_tables(report: &mut Report, totals: &Totals, logged: Option<&Logged
         let has_findings = report.findings.iter().any(|it| it.is_on_store() && causes::has_row(it));
 
         // Without a finding, the text lists the rows of the budgets, and so the largest is one of those.
-        let largest = match has_findings {
-            true => store::findings::largest_unexplained(reads, writes),
-            false => largest_row(report, total.lost_ns),
+        let (largest, shared_requests) = match has_findings {
+            true => store::findings::unexplained(reads, writes),
+            false => (largest_row(report, total.lost_ns), 0),
         };
+        let total = CauseRow { shared_requests, ..total };
         causes::add_table(report, table(Section::Store, total, largest), &Finding::is_on_store);
     } else if let Some(logged) = logged {
         let total = logged.total;
@@ -195,6 +199,23 @@ fn finding_in_traces(
         }
     }
     best.map(|(.., Reverse(index))| index)
+}
+
+/// Gives each read that missed a write those facts, and their finding after any other.
+pub(crate) fn link_missed_writes(report: &Report, totals: &Totals, requests: &mut [Request]) {
+    let is_violation = |finding: &Finding| finding.cause == Some(Cause::LinearizabilityViolation);
+    let Some(index) = report.findings.iter().position(is_violation) else { return };
+
+    for missed in totals.reads.missed_writes.decided(&totals.clocks) {
+        let key = (missed.trace_id, missed.span_id);
+        if let Ok(at) = requests.binary_search_by_key(&key, Request::key)
+            && let Some(in_store) = &mut requests[at].in_store
+        {
+            in_store.waits.facts.has_missed_write = true;
+            in_store.missed_write = Some(Box::new(missed.clone()));
+            requests[at].findings.push(index);
+        }
+    }
 }
 
 /// Points each request at its findings. `requests` are sorted by trace.

@@ -3,6 +3,7 @@
 use raftlens_model::internal::stored_verdicts::StoredVerdict;
 use raftlens_model::{ArcStr, WaitState};
 
+use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::facts::Facts;
 use crate::attribution::raft::route::LinkId;
 use crate::attribution::timeline::store::Activity;
@@ -15,6 +16,9 @@ use crate::results::confidence::Confidence;
 use crate::results::evidence::Evidence;
 use crate::results::place::Place;
 use crate::stats::periods::Period;
+
+/// The first words of the evidence that names the read which filled a pool.
+pub(crate) const LONGEST_READ: &str = "the longest read ahead";
 
 /// The cause of one slow or failed request of a store, with its evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,6 +43,16 @@ pub struct Explanation {
     pub cited: Vec<Evidence>,
     /// What to check next.
     pub help: &'static str,
+    /// The further faults that the request met, by descending time. The rest of its lost time is this one's.
+    pub others: Vec<OtherCause>,
+    /// Whether it is among the `others` of another.
+    pub(crate) is_secondary: bool,
+    /// Its part of a wait that lasted through several faults.
+    pub(crate) period: Option<Period>,
+    /// The index of the attempt that it is about.
+    pub attempt: usize,
+    /// The region whose reads filled the pool that it waited in, if the input has several.
+    pub(crate) hot_region: Option<i64>,
     pub subject: Option<Subject>,
     /// The work of a node that blocked the request.
     pub blocker: Option<Activity>,
@@ -54,6 +68,16 @@ pub struct Explanation {
     pub(crate) late_message: Option<(LinkId, Period)>,
     /// Whether it stands for time without spans, whose normal value is unknown.
     pub(crate) is_remainder: bool,
+}
+
+/// A fault that had a part of the lost time of a request, but not the largest.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct OtherCause {
+    /// The fault.
+    pub explanation: Explanation,
+    /// Its part, in nanoseconds.
+    pub lost_ns: u64,
 }
 
 /// What a headline names besides the places at fault.
@@ -97,6 +121,11 @@ impl Explanation {
             evidence: Vec::new(),
             cited: Vec::new(),
             help: "",
+            others: Vec::new(),
+            is_secondary: false,
+            period: None,
+            attempt: 0,
+            hot_region: None,
             subject: None,
             blocker: None,
             chain: None,
@@ -112,6 +141,34 @@ impl Explanation {
     /// the recorded reason of a holdup.
     pub(crate) fn mechanism(&self) -> Option<Subject> {
         self.subject.clone().filter(|it| matches!(it, Subject::Error(_) | Subject::Holdup(_)))
+    }
+
+    /// Whether its request met no other fault.
+    pub(crate) fn is_only_cause(&self) -> bool {
+        self.others.is_empty() && !self.is_secondary
+    }
+
+    /// Returns the attempt of a request that has its wait. A backoff is a wait of the whole request.
+    #[doc(hidden)]
+    pub fn attempt_in<'a>(&self, request: &'a Attribution) -> &'a Attribution {
+        let attempt = request.retried.get(self.attempt);
+        attempt.filter(|_| self.wait_state != Some(WaitState::Backoff)).unwrap_or(request)
+    }
+
+    /// Returns the longest interval of its wait in a request.
+    pub(crate) fn wait_in(&self, request: &Attribution) -> Period {
+        let attempt = self.attempt_in(request);
+        let wait = self.period.clone().or_else(|| attempt.longest_interval(self.wait_state?));
+        wait.unwrap_or(attempt.start_ns..attempt.end_ns())
+    }
+
+    /// Returns the time of a request that belongs to its fault: all of it, unless it met another one too.
+    pub(crate) fn period_in(&self, request: &Attribution) -> Period {
+        if self.is_only_cause() {
+            request.start_ns..request.end_ns()
+        } else {
+            self.wait_in(request)
+        }
     }
 
     /// Returns the IDs of the stores that it names, those at fault first.
@@ -159,6 +216,7 @@ impl Explanation {
                 facts.advice(id)
             },
             chain: None,
+            others: if is_same { self.others } else { Vec::new() },
             subject: if is_same { self.subject } else { None },
             headline: stored.sentence,
             evidence: stored.evidence,

@@ -6,5 +6,6 @@
 pub(crate) mod chain;
 pub(crate) mod explanation;
 pub(crate) mod holdup;
+pub(crate) mod missed_write;
 pub(crate) mod reasons;
 pub(crate) mod request;

@@ -7,8 +7,11 @@ use serde::Serialize;
 use crate::attribution::SpanKey;
 use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::quorum::Quorum;
+use crate::attribution::timeline::states::State;
 use crate::requests::explanation::Explanation;
+use crate::requests::missed_write::MissedWrite;
 use crate::results::budget::Population;
+use crate::stats::periods::Period;
 
 /// The outcome of a request. Variants are ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -58,10 +61,39 @@ pub struct InStore {
     pub waits: Attribution,
     /// The leaders of its region around its end, by the other traces.
     pub(crate) leaders: Option<Leaders>,
-    /// Its quorum, if the leader recorded that.
-    pub quorum: Option<Quorum>,
+    /// The quorums that a leader recorded, each with the index of its attempt.
+    pub quorums: Vec<(usize, Quorum)>,
+    /// If an attempt failed, the elections that were won during the request.
+    pub elections: Vec<Election>,
+    /// The acknowledged write that a read has missed.
+    pub missed_write: Option<Box<MissedWrite>>,
     /// The leader at its start, by the logs.
     pub logged_leader: Option<ArcStr>,
+}
+
+/// An election that a store has won.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Election {
+    /// The new leader.
+    pub winner: i64,
+    /// The leader that it had lost.
+    pub lost: Option<i64>,
+    /// When it last heard that leader, in nanoseconds since the Unix epoch.
+    pub silent_from_ns: u64,
+    /// The time from its election timeout until it had won.
+    pub period: Period,
+}
+
+impl From<&State> for Election {
+    fn from(state: &State) -> Election {
+        let period = state.noticed_ns..state.period.end;
+        Election {
+            winner: state.store,
+            lost: state.peer,
+            silent_from_ns: state.period.start,
+            period,
+        }
+    }
 }
 
 /// The leaders of a region around one moment, inferred from the reads that they served.
@@ -106,6 +138,12 @@ impl Request {
             || self.population == Population::Requests && self.reaches_threshold
     }
 
+    /// Whether it was slow, failed, or missed a write.
+    #[doc(hidden)]
+    pub fn is_harmed(&self) -> bool {
+        self.class >= Class::Slow || self.missed_write().is_some()
+    }
+
     /// Returns the waits and facts of a Raft read or write. Their `root` is not a valid index.
     pub fn waits(&self) -> Option<&Attribution> {
         self.in_store.as_ref().map(|known| &known.waits)
@@ -115,7 +153,11 @@ impl Request {
     pub fn waits_in(&self, assembly: &Assembly<'_>) -> Option<Attribution> {
         let waits = self.waits()?;
         let root = assembly.find(self.trace_id, self.span_id)?;
-        Some(Attribution { root, ..waits.clone() })
+        let mut waits = Attribution { root, ..waits.clone() };
+        for attempt in &mut waits.retried {
+            attempt.root = assembly.find(self.trace_id, attempt.facts.span_id).unwrap_or(root);
+        }
+        Some(waits)
     }
 
     /// Whether it was judged by the logs.
@@ -125,17 +167,18 @@ impl Request {
 
     /// Whether it was slow, but only as part of the ordinary latency tail.
     pub fn is_tail(&self) -> bool {
-        self.class == Class::Slow && self.findings.is_empty()
+        self.class == Class::Slow
+            && self.findings.len() == usize::from(self.missed_write().is_some())
     }
 
-    /// Returns the traces of the read whose quorum round it shared, and of the one queued ahead of it.
+    /// Returns the traces of the read whose quorum round it shared, of the one queued ahead of it, and of
+    /// the write that it missed.
     #[doc(hidden)]
     pub fn waited_with(&self) -> impl Iterator<Item = TraceId> {
-        let others = self
-            .waits()
-            .into_iter()
-            .flat_map(|waits| [waits.facts.batch_leader, waits.facts.in_front]);
-        others.flatten().map(|(trace, _)| trace)
+        let attempts = self.waits().into_iter().flat_map(Attribution::attempts);
+        let others = attempts.flat_map(|it| [it.facts.batch_leader, it.facts.in_front]);
+        let write = self.missed_write().map(|missed| missed.write.trace_id);
+        others.flatten().map(|(trace, _)| trace).chain(write)
     }
 
     #[doc(hidden)]
@@ -144,8 +187,19 @@ impl Request {
     }
 
     #[doc(hidden)]
-    pub fn quorum(&self) -> Option<&Quorum> {
-        self.in_store.as_ref()?.quorum.as_ref()
+    pub fn quorum(&self, attempt: usize) -> Option<&Quorum> {
+        let mut quorums = self.in_store.as_ref()?.quorums.iter();
+        quorums.find(|(at, _)| *at == attempt).map(|(_, quorum)| quorum)
+    }
+
+    #[doc(hidden)]
+    pub fn elections(&self) -> &[Election] {
+        self.in_store.as_ref().map_or(&[], |known| &known.elections)
+    }
+
+    /// Returns the acknowledged write that this read has missed, which violates linearizability.
+    pub fn missed_write(&self) -> Option<&MissedWrite> {
+        self.in_store.as_ref()?.missed_write.as_deref()
     }
 
     pub(crate) fn key(&self) -> SpanKey {

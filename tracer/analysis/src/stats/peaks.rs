@@ -42,8 +42,8 @@ struct Cell {
 /// Some of many intervals, and the lengths of all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Peaks {
-    /// By column and row.
-    cells: BTreeMap<(u64, u32), Cell>,
+    /// By column and row. Until a scatter plot is first thinned, each trace has its own cell.
+    cells: BTreeMap<(u64, u32, Option<TraceId>), Cell>,
     /// The binary logarithm of the width of a column, in nanoseconds.
     width_bits: u32,
     /// Whether the grid has rows by length, so that short intervals stay below the long ones.
@@ -100,9 +100,10 @@ impl Peaks {
     fn insert(&mut self, Cell { peak, count }: Cell) {
         let row =
             if self.has_rows { (peak.length_ns as f64).log2() * ROWS_PER_OCTAVE } else { 0.0 };
+        let trace_id = (self.has_rows && self.width_bits == 0).then_some(peak.trace_id);
         let kept = self
             .cells
-            .entry((peak.start_ns >> self.width_bits, row as u32))
+            .entry((peak.start_ns >> self.width_bits, row as u32, trace_id))
             .or_insert(Cell { peak, count: 0 });
         *kept = Cell { peak: peak.max(kept.peak), count: kept.count + count };
     }
@@ -125,6 +126,16 @@ mod tests {
         assert!((MAX_COLUMNS / 2..=MAX_COLUMNS).contains(&forward.iter().count()));
         assert_eq!(forward.iter().max().unwrap().period(), periods[777]);
         assert_eq!(forward.lengths.count(), 20_000);
+    }
+
+    #[test]
+    fn a_partition_separates_requests_that_began_together() {
+        let mut all = Peaks::scatter();
+        all.add(&(0..100), TraceId(1));
+        all.add(&(0..101), TraceId(2));
+
+        let parts = all.partition(|peak| peak.trace_id == TraceId(1));
+        assert_eq!(parts.map(|part| part.lengths.count()), [1, 1]);
     }
 
     #[test]

@@ -109,6 +109,22 @@ keys! {
     LeaseRenewedBy = "lease.renewed_by",
     /// Remaining lease time; nanoseconds, negative after expiry.
     LeaseRemaining = "lease.remaining_ns",
+    /// The state of the peer in which its lease ran out; string.
+    LeaseExpiredIn = "lease.expired_in",
+    /// The applied index of the snapshot that served a read; integer.
+    SnapshotIndex = "snapshot.applied_index",
+    /// The time since the batch of a read arrived, if it shares a snapshot; nanoseconds.
+    BatchAge = "read.batch_age_ns",
+    /// The number of an attempt, counted from 1; integer.
+    AttemptNumber = "attempt.number",
+    /// The log index of an acknowledged write; integer.
+    WriteIndex = "write.index",
+    /// The length of the longest task during a wait in a read pool; nanoseconds.
+    PoolLongest = "pool.longest_ns",
+    /// The region of that task; integer.
+    PoolRegion = "pool.longest_region_id",
+    /// Its trace; string.
+    PoolTrace = "pool.longest_trace_id",
     /// The span's function name; string.
     Function = "code.function.name",
     /// The operation of a request derived from a log; string.

@@ -1,8 +1,8 @@
-//! Draws the outer half of a read: the check of a stale read, and the sleeps within a backoff.
+//! Draws the outer half of a read: the check of a stale read, and what filled a read pool.
 
-use raftlens_analysis::internal::attribution::{Attribution, BACKOFF, READ_POOL, SAFE_TS};
-use raftlens_model::SpanId;
+use raftlens_analysis::internal::attribution::{Attribution, Facts, READ_POOL, SAFE_TS};
 use raftlens_model::internal::duration::write_duration;
+use raftlens_model::{Attribute, SpanId};
 
 use super::bar_facts::BarKind;
 use super::builder::{BuilderBar, TraceBuilder, text};
@@ -28,27 +28,42 @@ pub(super) fn checks(read: &Attribution) -> Vec<(u64, BuilderBar)> {
         let at_ns = refusal.from_ns.clamp(read.start_ns, read.end_ns());
         let mut bar = BuilderBar::new("read pool full", facts.store, (at_ns, at_ns));
         bar.attributes.push(text("pool.busy_with", refusal.says.clone()));
+        bar.attributes.extend(longest_task_tags(facts));
         checks.push((at_ns, bar.of_kind(BarKind::Stage, at_ns..at_ns)));
     }
     checks
 }
 
-/// Draws the sleeps of a client within a backoff. Successive ones of one kind share a bar.
-pub(super) fn draw_sleeps(
+/// Returns the tags that identify the longest read ahead in a pool.
+pub(super) fn longest_task_tags(facts: &Facts) -> Vec<Attribute> {
+    let Some(task) = &facts.pool_task else { return Vec::new() };
+
+    let mut tags = vec![text("pool.longest", write_duration(task.length_ns))];
+    tags.extend(task.region.map(|region| text("pool.longest_region_id", region.to_string())));
+    tags.extend(task.trace_id.map(|trace| text("pool.longest_trace_id", trace.to_string())));
+    tags
+}
+
+/// Draws what the threads of a pool did during a wait for one.
+pub(super) fn draw_longest_task(
     builder: &mut TraceBuilder<'_, '_>,
     under: SpanId,
     read: &Attribution,
     (from, to): (u64, u64),
 ) {
-    let sleeps =
-        read.facts.client_side_steps(BACKOFF).filter(|sleep| (from..to).contains(&sleep.from_ns));
-    for run in Vec::from_iter(sleeps).chunk_by(|one, next| one.says == next.says) {
-        let (first, last) = (run[0], run[run.len() - 1]);
-        let end_ns = last.from_ns.saturating_add(last.ns).min(to);
-
-        let mut bar =
-            BuilderBar::new(first.says.clone(), read.facts.store, (first.from_ns, end_ns));
-        bar.attributes.push(text("backoff.sleeps", run.len().to_string()));
-        builder.draw(under, bar, end_ns < to);
+    let facts = &read.facts;
+    let mut waits = facts.client_side_steps(READ_POOL);
+    let Some((task, wait)) = facts.pool_task.as_ref().zip(waits.find(|it| it.from_ns == from))
+    else {
+        return;
+    };
+    if to.saturating_sub(from) < builder.min_thread_work_ns() {
+        return;
     }
+
+    let region = task.region.map(|region| format!(" of region {region}")).unwrap_or_default();
+    let name = format!("behind {}{region}", wait.says.replace('_', " "));
+    let mut bar = BuilderBar::new(name, facts.store, (from, to));
+    bar.attributes.extend(longest_task_tags(facts));
+    builder.draw(under, bar, false);
 }

@@ -18,11 +18,12 @@
 //! [`format`](mod@raftlens_formats::internal::format) extracts them. A file in this view therefore gives the
 //! same charts and verdicts as the recording.
 //!
-//! `read.rs` draws a read, `stages.rs` its stages, `round.rs` its heartbeat round, `verdict.rs` its
+//! `attempts.rs` draws a request, `read.rs` each attempt, `stages.rs` its stages, `round.rs` its heartbeat round, `verdict.rs` its
 //! cause, and `request.rs` other requests.
 //! `owners.rs` assigns spans to requests, `builder.rs` builds the output spans, `names.rs` names
 //! them, `resolution.rs` fits them to whole microseconds, and `background.rs` hides background work.
 
+mod attempts;
 mod background;
 mod bar_facts;
 mod builder;
@@ -51,6 +52,7 @@ use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::redact::Redaction;
 use raftlens_model::{Span, SpanId, Status, TraceId, TraceSet};
 
+use crate::attempts::ShownAttempt;
 use builder::{Services, TraceBuilder};
 use owners::Owners;
 
@@ -183,7 +185,23 @@ impl WaitSpans {
 
         let mut services = Services::new(&recorded.resources, Audience::Lifelines);
         let mut builder = TraceBuilder::begin(&mut services, root, read.facts.store);
-        read::draw(&mut builder, read, &stages::find(assembly, read.root), request);
+        attempts::draw(&mut builder, assembly, read, request);
+        WaitSpans { traces: services.traces, facts: services.facts }
+    }
+
+    /// Draws one attempt of a retried request, as if it were the whole.
+    pub(crate) fn of_attempt(
+        assembly: &Assembly<'_>,
+        request: &Request,
+        attempt: &ShownAttempt<'_>,
+    ) -> WaitSpans {
+        let (recorded, read) = (assembly.traces(), attempt.waits);
+        let root = read::root(&recorded.spans[read.root], request, None, read, Vec::new());
+
+        let mut services = Services::new(&recorded.resources, Audience::Lifelines);
+        let mut builder = TraceBuilder::begin(&mut services, root, read.facts.store);
+        let (root, context) = (builder.root(), attempts::context(attempt, request));
+        read::draw(&mut builder, root, read, &stages::find(assembly, read.root), context);
         WaitSpans { traces: services.traces, facts: services.facts }
     }
 }
@@ -223,7 +241,9 @@ fn draw(
     let mut services = Services::new(&recorded.resources, audience);
     for ((at, request), events) in in_store.into_iter().zip(enclosed) {
         let span = &corrected.spans[at];
-        let (Some(waits), Some(spans)) = (read::waits(request, span), of_requests.get(&at)) else {
+        let (Some(waits), Some(spans)) =
+            (read::waits(request, &assembly, span), of_requests.get(&at))
+        else {
             continue;
         };
 
@@ -245,12 +265,15 @@ fn draw(
         }
         let mut builder = TraceBuilder::begin(&mut services, root, waits.facts.store);
 
-        if let Some((cause, label)) = explanation.zip(label)
-            && audience == Audience::Viewer
-        {
-            verdict::draw(&mut builder, cause, label, waits.facts.store);
+        if audience == Audience::Viewer {
+            if let Some(missed) = request.missed_write() {
+                verdict::draw_missed_write(&mut builder, missed);
+            }
+            if let Some((cause, label)) = explanation.zip(label) {
+                verdict::draw(&mut builder, cause, label, waits.facts.store);
+            }
         }
-        read::draw(&mut builder, &waits, &stages::find(&assembly, at), request);
+        attempts::draw(&mut builder, &assembly, &waits, request);
         builder.finish();
 
         if is_write(span) {
@@ -291,7 +314,7 @@ fn unretained_requests(analysis: &Analysis, assembly: &Assembly<'_>) -> BTreeMap
     let mut timelines = Timelines::default();
     timelines.observe(std::slice::from_ref(assembly));
     for request in requests.values_mut().filter_map(|request| request.in_store.as_mut()) {
-        request.quorum = timelines.quorum_of(&request.waits).cloned();
+        request.quorums = timelines.quorums_of(&request.waits);
     }
     requests
 }

@@ -38,9 +38,7 @@ pub(super) fn share_name(
         WaitState::HopMailbox if stay.is_some_and(|stay| stay.with_sender) => {
             format!("{label} at the sender")
         }
-        WaitState::Quorum if facts.mode.as_deref() == Some("replica_lease") => {
-            "lease check at the leader".to_owned()
-        }
+        WaitState::Quorum if facts.has_lease_of_leader() => "lease check at the leader".to_owned(),
         // A follower that knows no leader sends no ReadIndex.
         WaitState::NoAnswer if cause == Some(Cause::NoLeader) || facts.found_no_leader() => {
             format!("{label}: no leader")

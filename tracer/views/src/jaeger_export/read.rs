@@ -1,10 +1,11 @@
 //! Draws a read: its stages, and one bar per wait state interval with the known details as children.
 
 use raftlens_analysis::internal::attribution::{
-    Activity, ActivityKind, Attribution, MailboxWait, READ_POOL, Share, ThreadActivity,
+    Activity, ActivityKind, Attribution, MailboxWait, Quorum, READ_POOL, Share, ThreadActivity,
 };
 use raftlens_analysis::internal::stats::periods::{intersection, length};
-use raftlens_analysis::{Cause, Class, Explanation, Request};
+use raftlens_analysis::{Cause, Class, Election, Explanation, Request};
+use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::stored_verdicts;
 use raftlens_model::{
@@ -14,7 +15,7 @@ use raftlens_model::{
 use super::bar_facts::BarKind;
 use super::builder::{BuilderBar, TraceBuilder, US, text};
 use super::stages::{self, JaegerExportReadStage, Row};
-use super::{client_side, names, round, verdict};
+use super::{attempts, client_side, names, round, verdict};
 
 /// The attribute that marks a bar whose duration is known but whose start time is not.
 const SEQUENTIAL_LAYOUT: (&str, &str) =
@@ -30,8 +31,12 @@ const VERDICT_MIN_NS: u64 = 1_000_000;
 const MINOR_WAIT_DIVISOR: u64 = 100;
 
 /// Returns the waits of a request within its recorded span, which a socket wait precedes.
-pub(super) fn waits(request: &Request, span: &Span) -> Option<Attribution> {
-    let mut waits = request.waits()?.clone();
+pub(super) fn waits(
+    request: &Request,
+    assembly: &Assembly<'_>,
+    span: &Span,
+) -> Option<Attribution> {
+    let mut waits = request.waits_in(assembly)?;
     waits.shares.retain(|share| share.to_ns > span.start_ns);
     (waits.start_ns, waits.duration_ns) = (span.start_ns, span.duration_ns());
 
@@ -100,19 +105,35 @@ pub(super) fn root(
     }
 }
 
-/// Draws the stages and waits of a read under its root span.
+/// What the analysis knows of one attempt beyond its trace.
+#[derive(Clone, Copy)]
+pub(super) struct Context<'a> {
+    pub(super) explanation: Option<&'a Explanation>,
+    pub(super) quorum: Option<&'a Quorum>,
+    pub(super) elections: &'a [Election],
+}
+
+impl<'a> Context<'a> {
+    /// Returns that of a request with only one attempt.
+    pub(super) fn of(request: &'a Request) -> Context<'a> {
+        Context {
+            explanation: explanation(request),
+            quorum: request.quorum(0),
+            elections: request.elections(),
+        }
+    }
+}
+
+/// Draws the stages and waits of one attempt under the span `root`.
 pub(super) fn draw(
     builder: &mut TraceBuilder<'_, '_>,
+    root: SpanId,
     read: &Attribution,
     stages: &[JaegerExportReadStage<'_>],
-    request: &Request,
+    context: Context<'_>,
 ) {
-    let (root, store) = (builder.root(), read.facts.store);
+    let store = read.facts.store;
     let (whole, gap_ns) = ((read.start_ns, read.end_ns()), builder.gap_ns());
-
-    // The stages are those of the first attempt, and the waits may be those of a later one.
-    let is_later = matches!(read.shares[..], [first, _, ..] if first.state == WaitState::Backoff);
-    let stages = if is_later && read.facts.has_client_side_steps() { &[] } else { stages };
 
     // A caller that wakes up before the Raft thread leaves its stage has no time of its own for that.
     let mut intervals = intervals(read);
@@ -149,7 +170,7 @@ pub(super) fn draw(
         match row {
             Row::Interval(share) => {
                 let within = (from, end_of(share));
-                let drawn = draw_interval(builder, root, read, (share, within), request);
+                let drawn = draw_interval(builder, root, read, (share, within), context);
                 stages::draw_nested(builder, drawn.unwrap_or(root), &nested, store, within);
             }
             Row::Route { span, mailbox } => {
@@ -163,25 +184,25 @@ pub(super) fn draw(
                     Some(to) => (from, to),
                     None => (just_before, span.end_ns.min(whole.1).saturating_sub(gap_ns)),
                 };
-                draw_stage(builder, read, (span, &nested), (shares, within), request);
+                draw_stage(builder, root, read, (span, &nested), (shares, within), context);
             }
         }
     }
     for (_, check) in checks {
         builder.draw_stage(root, check);
     }
-    builder.drop_shortest_details();
 }
 
 /// Draws a stage, with its nested stages and its engine calls as children.
 fn draw_stage(
     builder: &mut TraceBuilder<'_, '_>,
+    root: SpanId,
     read: &Attribution,
     (span, nested): (&Span, &[&Span]),
     (shares, within): (&[Share], (u64, u64)),
-    request: &Request,
+    context: Context<'_>,
 ) {
-    let (root, store) = (builder.root(), read.facts.store);
+    let store = read.facts.store;
     let is_own = |share: &&Share| matches!(share.state, WaitState::Propose | WaitState::Answer);
     let own = shares.iter().find(is_own);
     let stage = stages::draw(builder, root, (span, own.map(|own| own.state)), store, within);
@@ -190,9 +211,9 @@ fn draw_stage(
     for share in shares {
         let within = (share.from_ns, share.to_ns.min(within.1));
         if is_own(&share) {
-            draw_details(builder, stage, read, (share, within), request);
+            draw_details(builder, stage, read, (share, within), context);
         } else {
-            draw_interval(builder, stage, read, (share, within), request);
+            draw_interval(builder, stage, read, (share, within), context);
         }
     }
 }
@@ -203,14 +224,14 @@ fn draw_interval(
     parent: SpanId,
     read: &Attribution,
     (share, within): (&Share, (u64, u64)),
-    request: &Request,
+    context: Context<'_>,
 ) -> Option<SpanId> {
     let stay = mailbox_wait_during(read, share);
     let name = names::share_name(
         share,
         &read.facts,
         stay,
-        explanation(request).map(|it| it.cause.nearest()),
+        context.explanation.map(|it| it.cause.nearest()),
     );
     let kind = match stay {
         Some(stay) if stay.with_sender => BarKind::AtSender,
@@ -237,7 +258,7 @@ fn draw_interval(
     if share.to_ns - share.from_ns >= read.duration_ns / MINOR_WAIT_DIVISOR {
         builder.keep(drawn);
     }
-    draw_details(builder, drawn, read, (share, within), request);
+    draw_details(builder, drawn, read, (share, within), context);
     Some(drawn)
 }
 
@@ -247,9 +268,9 @@ fn draw_details(
     under: SpanId,
     read: &Attribution,
     (share, within): (&Share, (u64, u64)),
-    request: &Request,
+    context: Context<'_>,
 ) {
-    let blocker = explanation(request).and_then(|explanation| explanation.blocker.as_ref());
+    let blocker = context.explanation.and_then(|explanation| explanation.blocker.as_ref());
     if let Some(blocker) = blocker {
         draw_blocker(builder, under, blocker, within);
     }
@@ -257,7 +278,7 @@ fn draw_details(
     // The parts of a wait are the spans that a thread had open, and a recorded holdup says why they were.
     let is_held_up = share.state != WaitState::Quorum
         && !read.facts.is_above_safe_ts()
-        && explanation(request).is_some_and(|it| draw_holdup(builder, under, it, within));
+        && context.explanation.is_some_and(|it| draw_holdup(builder, under, it, within));
     if is_held_up {
         return;
     }
@@ -268,12 +289,15 @@ fn draw_details(
             let is_last =
                 read.shares.iter().all(|it| it.state != share.state || it.to_ns <= share.to_ns);
             if is_last {
-                round::draw(builder, under, (read, request.quorum()), within, blocker);
-                let silent = explanation(request).map_or(&[][..], |it| &it.silent_voters);
+                round::draw(builder, under, (read, context.quorum), within, blocker);
+                let silent = context.explanation.map_or(&[][..], |it| &it.silent_voters);
                 round::draw_silent_voters(builder, under, silent, within);
             }
         }
-        WaitState::Backoff => client_side::draw_sleeps(builder, under, read, within),
+        WaitState::NoAnswer | WaitState::Backoff => {
+            attempts::draw_elections(builder, under, context.elections, within);
+        }
+        WaitState::Queue => client_side::draw_longest_task(builder, under, read, within),
         WaitState::Mailbox | WaitState::HopMailbox => {
             draw_mailbox_wait(builder, under, mailbox_wait_during(read, share), within);
         }
@@ -418,6 +442,7 @@ fn explain(bar: &mut BuilderBar, read: &Attribution, share: &Share) {
                 facts.client_side_steps(READ_POOL).find(|wait| wait.from_ns == share.from_ns);
             let work = wait.map(|wait| wait.says.clone()).filter(|work| !work.is_empty());
             bar.attributes.extend(work.map(|work| text("pool.busy_with", work)));
+            bar.attributes.extend(client_side::longest_task_tags(facts));
         }
         WaitState::EngineSnapshot | WaitState::EngineRead => {
             bar.attributes.push(text(SEQUENTIAL_LAYOUT.0, SEQUENTIAL_LAYOUT.1));
@@ -426,7 +451,7 @@ fn explain(bar: &mut BuilderBar, read: &Attribution, share: &Share) {
     }
 }
 
-fn link((trace_id, span_id): (TraceId, SpanId), kind: &str) -> Link {
+pub(super) fn link((trace_id, span_id): (TraceId, SpanId), kind: &str) -> Link {
     Link {
         trace_id,
         span_id,

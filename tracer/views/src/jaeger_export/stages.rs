@@ -53,7 +53,8 @@ impl JaegerExportReadStage<'_> {
 /// Finds the stages of the read whose span has the index `root`. A read of any other store has none.
 pub(super) fn find<'a>(assembly: &Assembly<'a>, root: usize) -> Vec<JaegerExportReadStage<'a>> {
     let spans = &assembly.traces().spans;
-    if StageRole::of(&spans[root].name) != Some(Request) {
+    let is_attempt = spans[root].name == "raft.attempt";
+    if StageRole::of(&spans[root].name) != Some(Request) && !is_attempt {
         return Vec::new();
     }
 
@@ -76,7 +77,10 @@ pub(super) fn find<'a>(assembly: &Assembly<'a>, root: usize) -> Vec<JaegerExport
         })
     };
     // The local reader decides first, and the Raft thread again if the read gets there.
-    found.extend(first_inspect(&assembly.descendants(root), None));
+    let mut own = assembly.descendants(root);
+    let retried = stages.retry.map(|retry| assembly.descendants(retry)).unwrap_or_default();
+    own.retain(|at| !retried.contains(at));
+    found.extend(first_inspect(&own, None));
     let propose = stages.propose.and_then(|span| assembly.find(span.trace_id, span.span_id));
     let of_peer = propose.and_then(|at| first_inspect(assembly.children(at), stages.propose));
     found.extend(of_peer);

@@ -1,11 +1,13 @@
 //! Shows the verdict on a slow or failed request: as tags of its root span, and as its first row.
 
 use raftlens_analysis::internal::requests::Holdup;
-use raftlens_analysis::{Explanation, Place};
+use raftlens_analysis::{Cause, Explanation, MissedWrite, Place};
 use raftlens_model::Attribute;
+use raftlens_model::internal::duration::write_duration;
 use raftlens_model::internal::stored_verdicts;
 
 use super::builder::{BuilderBar, TraceBuilder, text};
+use super::read::link;
 
 /// Returns the tags of the root span. Those that only programs read come last.
 pub(super) fn tags(explanation: &Explanation, label: Option<&'static str>) -> Vec<Attribute> {
@@ -43,7 +45,40 @@ pub(super) fn draw(
     row.attributes.push(text("detail", explanation.headline.as_str()));
     row.attributes.extend(evidence("evidence.", explanation));
     row.attributes.push(text("next_step", explanation.help));
+    for (number, other) in (1..).zip(&explanation.others) {
+        let (lost, headline) = (write_duration(other.lost_ns), &other.explanation.headline);
+        row.attributes.push(text(format!("other_cause.{number}"), format!("{lost}: {headline}")));
+    }
     builder.draw_stage(builder.root(), row);
+}
+
+/// Draws a read's violation of linearizability as its first rows: the write that it lacks, and how it was served.
+pub(super) fn draw_missed_write(builder: &mut TraceBuilder<'_, '_>, missed: &MissedWrite) {
+    let (cause, write) = (Cause::LinearizabilityViolation, &missed.write);
+    let mut row = BuilderBar::new(format!("cause: {}", cause.name()), Some(missed.store), (0, 0));
+    row.attributes.push(text(stored_verdicts::CAUSE, cause.as_str()));
+    row.attributes.push(text("detail", missed.headline()));
+    row.attributes.extend(
+        (1..).zip(missed.evidence()).map(|(at, line)| text(format!("evidence.{at}"), line)),
+    );
+    row.attributes.push(text("next_step", cause.next_step()));
+    let row = builder.draw_stage(builder.root(), row);
+
+    let earlier = match missed.gap_ns() {
+        0 => "just before".to_owned(),
+        ns => format!("{} before", write_duration(ns)),
+    };
+    let mut acknowledged = BuilderBar::new(
+        format!("acknowledged index {} {earlier}", write.index),
+        Some(write.store),
+        (0, 0),
+    );
+    acknowledged.links.push(link((write.trace_id, write.span_id), "missed_write"));
+    builder.draw_stage(row, acknowledged);
+
+    let lease = if missed.lease.is_some() { " under a lease" } else { "" };
+    let served = format!("served at index {}{lease}", missed.applied_index);
+    builder.draw_stage(row, BuilderBar::new(served, Some(missed.store), (0, 0)));
 }
 
 /// Returns a numbered attribute for each line of evidence.

@@ -2,7 +2,7 @@
 
 use raftlens_graph::FlowGraph;
 use raftlens_render::internal::{ReportSummary, Tone, units};
-use raftlens_tracer::analysis::Finding;
+use raftlens_tracer::analysis::{Cause, Finding};
 
 use super::stops::Stop;
 use super::tally::Tally;
@@ -114,6 +114,10 @@ impl ReadMap<'_> {
         let (others, own) = (&self.reference, &self.subject);
         let (all, slow) = (others.count() + own.count(), own.count() - own.failed());
         let part = format!("{} of {}", units::count(own.count()), counted(all, self.noun));
+        if self.finding.is_some_and(|it| it.cause == Some(Cause::LinearizabilityViolation)) {
+            return sentence(format!("{}{part} missed a write", self.during()));
+        }
+
         let harm = match (slow, own.failed()) {
             (_, 0) => format!("slowed {part}"),
             (0, _) => format!("made {part} fail"),

@@ -13,6 +13,7 @@ use super::stops::Stop;
 use super::tally::{Tally, Visits};
 use super::{ReadMap, ReadMapRow, View};
 use crate::canvas::with_arrows;
+use raftlens_tracer::analysis::Cause;
 
 fn column(title: &str, words: [&'static str; 2], has_bars: bool) -> MapColumn {
     MapColumn { title: title.to_owned(), words, has_bars, is_accent: false }
@@ -193,7 +194,9 @@ impl ReadMap<'_> {
             else {
                 continue;
             };
-            if wait == Some(*row) {
+            if finding.cause == Some(Cause::LinearizabilityViolation) {
+                notes.push(format!("{} missed a write", counted(visits.times.count(), self.noun)));
+            } else if wait == Some(*row) {
                 notes.extend(self.waits_in(*row, visits));
             } else {
                 notes.push(format!("{} failed here", counted(visits.times.count(), self.noun)));
@@ -203,6 +206,9 @@ impl ReadMap<'_> {
 
     /// Returns the row in which the finding's reads spent most of the wait that it explains.
     fn explained_row(&self) -> Option<ReadMapRow> {
+        if self.finding?.cause == Some(Cause::LinearizabilityViolation) {
+            return Some(ReadMapRow::Stop(Stop::Engine));
+        }
         if self.view() == View::All {
             return self.explained_wait().map(|state| ReadMapRow::Stop(Stop::Wait(state)));
         }

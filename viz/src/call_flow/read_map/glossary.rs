@@ -20,7 +20,10 @@ impl Stop {
             Stop::SafeTs => {
                 "The replica checks that it has all writes before a stale read's timestamp."
             }
-            Stop::LeaderRetry => "The client sends a refused stale read to the leader.",
+            Stop::FailedAttempts => {
+                "The attempts that failed, on any store. The rows below have the last one."
+            }
+            Stop::RetryBackoff => of_wait(WaitState::Backoff),
             Stop::LeaderLease => "The leader answers a follower from its lease, without a quorum.",
             Stop::Engine => of_wait(WaitState::EngineRead),
             Stop::Statement(row) => super::statement::meaning(row),
@@ -62,7 +65,7 @@ fn of_wait(state: WaitState) -> &'static str {
         WriterFsync => "The log writer writes and syncs entries that the request needs.",
         RaftLog => "The leader writes the entry to its log.",
         NoAnswer => "The request waits for a ReadIndex that was lost or has failed.",
-        Backoff => "The client waits, and then tries again.",
+        Backoff => "The client may sleep, and then sends the next attempt.",
         AskLeader => "A follower's ReadIndex request travels to its leader.",
         HopMailbox => "That request or its response waits for a Raft thread, at either end.",
         Quorum => "The leader waits for the acks of a majority of the voters.",

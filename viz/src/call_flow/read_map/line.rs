@@ -114,7 +114,12 @@ impl ReadMap<'_> {
             Stop::Request if has_pool => named("read of a client", "read", NodeKind::Function),
             Stop::Snapshot => self.nodes.get(&Stop::Request.index()).cloned().unwrap_or_default(),
             Stop::ReadPool => wait("read pool"),
-            Stop::LeaderRetry => wait("retry on the leader"),
+            Stop::FailedAttempts => wait("failed attempts"),
+            Stop::RetryBackoff => {
+                let has_slept = self.counted().iter().any(|tally| tally.has_slept);
+                let title = if has_slept { "backoff" } else { "between attempts" };
+                FlowNode { title: title.to_owned(), ..wait("backoff of the client") }
+            }
             Stop::SafeTs => named("safe-ts check of a read", "safe-ts check", NodeKind::Case),
             Stop::Request | Stop::Stage(_) | Stop::Call(_) => {
                 self.nodes.get(&stop.index()).cloned().unwrap_or_default()
@@ -149,6 +154,7 @@ impl ReadMap<'_> {
             cells: Vec::new(),
             notes: match stop {
                 Stop::Statement(row) => self.statement_notes(row),
+                Stop::FailedAttempts => self.failed_attempts(),
                 _ => self.shared_rounds(stop),
             },
         };
@@ -168,6 +174,13 @@ impl ReadMap<'_> {
     fn shared_rounds(&self, stop: Stop) -> Vec<String> {
         let is_wanted = stop == Stop::Wait(WaitState::Quorum) && self.view() == View::All;
         Vec::from_iter(self.reference.shared_rounds.describe().filter(|_| is_wanted))
+    }
+
+    /// Lists the first errors of the retried reads, with their stores.
+    fn failed_attempts(&self) -> Vec<String> {
+        let mut errors = TextCounts::default();
+        self.counted().iter().for_each(|tally| errors.merge(&tally.first_errors));
+        error_lines(&errors)
     }
 
     /// Counts the reads at a stop and, if only some of those on its line have that step, all of them.
@@ -350,6 +363,7 @@ impl Branch {
     fn name(self) -> Option<&'static str> {
         match self {
             Branch::LocalLease | Branch::PeerLease => Some("lease valid"),
+            Branch::StaleLocalLease | Branch::Stale => Some("missed a write"),
             Branch::Leader => Some("on the leader"),
             Branch::Follower => Some("on a follower"),
             Branch::Direct => Some("no ReadIndex"),
@@ -362,7 +376,7 @@ impl Branch {
         use StageRole::{Attempt, Inspect, Propose, ReadIndex};
 
         match (self, row) {
-            (Branch::LocalLease, ReadMapRow::Stop(stop)) => {
+            (Branch::LocalLease | Branch::StaleLocalLease, ReadMapRow::Stop(stop)) => {
                 stop == Stop::Wait(WaitState::LocalReader)
             }
             (Branch::Direct, ReadMapRow::Stop(stop)) => stop == Stop::Request,
@@ -380,7 +394,11 @@ impl ReadMapRow {
             ReadMapRow::Stop(Stop::Wait(state)) => state != WaitState::LocalReader,
             ReadMapRow::Stop(stop) => matches!(
                 stop,
-                Stop::Engine | Stop::ReadPool | Stop::LeaderRetry | Stop::Statement(_)
+                Stop::Engine
+                    | Stop::ReadPool
+                    | Stop::FailedAttempts
+                    | Stop::RetryBackoff
+                    | Stop::Statement(_)
             ),
             ReadMapRow::Exit(_) => true,
         }

@@ -3,8 +3,8 @@
 use std::sync::LazyLock;
 
 use Stop::{
-    Call, Engine, LeaderLease, LeaderRetry, ReadPool, Request, Response, SafeTs, Snapshot, Stage,
-    Wait,
+    Call, Engine, FailedAttempts, LeaderLease, ReadPool, Request, Response, RetryBackoff, SafeTs,
+    Snapshot, Stage, Wait,
 };
 use raftlens_analysis::internal::results::StatementRow;
 use raftlens_model::internal::read_stages;
@@ -24,9 +24,11 @@ pub(super) enum Stop {
     ReadPool,
     /// `async_snapshot`, where a read pool precedes it. Otherwise that is the request.
     Snapshot,
-    /// The check of a stale read, and its retry after a refusal.
+    /// The check of a stale read.
     SafeTs,
-    LeaderRetry,
+    /// All attempts of a retried request but the last, and the backoffs after them.
+    FailedAttempts,
+    RetryBackoff,
     /// The leader answers a follower's ReadIndex from its lease, without a quorum.
     LeaderLease,
     /// The snapshot of the engine, and the read from it.
@@ -46,8 +48,10 @@ type Place = (Stop, Track, &'static str);
 /// All stops but the calls. What only some reads pass is on the side track. The waits before the local reader, and a
 /// few others, occur only in logs and in writes.
 #[rustfmt::skip]
-const FIXED_STOPS: [Place; 42] = [
+const FIXED_STOPS: [Place; 43] = [
     (Request, Track::Main, CALLER),
+    (FailedAttempts, Track::Side, ""),
+    (RetryBackoff, Track::Side, ""),
     (Wait(Admission), Track::Main, CALLER),
     (Wait(Planning), Track::Main, CALLER),
     (Wait(Timestamp), Track::Main, CALLER),
@@ -72,7 +76,6 @@ const FIXED_STOPS: [Place; 42] = [
     (Wait(RaftLog), Track::Main, RAFT),
     (Wait(NoAnswer), Track::Side, RAFT),
     (Wait(Backoff), Track::Side, ""),
-    (LeaderRetry, Track::Side, ""),
     (Wait(AskLeader), Track::Side, RAFT),
     (Wait(HopMailbox), Track::Side, RAFT),
     (LeaderLease, Track::Side, RAFT),

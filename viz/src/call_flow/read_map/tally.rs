@@ -94,6 +94,10 @@ pub(super) struct Tally {
     pub(super) shown: Stops,
     /// Why the local reader routed reads to the Raft thread.
     pub(super) reasons: TextCounts,
+    /// The errors of the first attempts of retried reads, with their stores.
+    pub(super) first_errors: TextCounts,
+    /// Whether the client of any has slept between two attempts.
+    pub(super) has_slept: bool,
     pub(super) shared_rounds: SharedRounds,
     pub(super) statements: StatementTimes,
     pub(super) lists_traces: bool,
@@ -107,6 +111,8 @@ impl Default for Tally {
             ways: BTreeMap::new(),
             shown: Stops::default(),
             reasons: TextCounts::default(),
+            first_errors: TextCounts::default(),
+            has_slept: false,
             shared_rounds: SharedRounds::default(),
             statements: StatementTimes::default(),
             lists_traces: false,
@@ -118,7 +124,7 @@ impl Tally {
     pub(super) fn add(&mut self, way: &Way<'_>, read: &Attribution) {
         self.shown.add_all(way.shown);
         *self.ways.entry((way.passed, way.branch)).or_default() += 1;
-        self.shared_rounds.add(&read.facts);
+        self.shared_rounds.add(&read.last_attempt().facts);
         self.statements.add(read);
         let trace = self.lists_traces.then_some(read.trace_id);
 
@@ -149,7 +155,13 @@ impl Tally {
             self.add_exit(way, trace);
         }
         if way.passed.has(Stop::ROUTE) {
-            self.reasons.add(&reason(read), 1);
+            self.reasons.add(&reason(read.last_attempt()), 1);
+        }
+        if let Some(first) = read.retried.first().filter(|_| way.passed.has(Stop::FailedAttempts)) {
+            let store = first.facts.store.map(|store| format!(" on store {store}"));
+            let error = first.facts.error_name().unwrap_or("error");
+            self.first_errors.add(&format!("{error}{}", store.unwrap_or_default()), 1);
+            self.has_slept |= read.facts.has_slept();
         }
     }
 

@@ -14,8 +14,8 @@ use raftlens_tracer::analysis::WaitState::{self, *};
 use raftlens_tracer::model::Span;
 
 use super::stops::Stop::{
-    self, Engine, LeaderLease, LeaderRetry, ReadPool, Request, Response, SafeTs, Snapshot, Stage,
-    Wait,
+    self, Engine, FailedAttempts, LeaderLease, ReadPool, Request, Response, RetryBackoff, SafeTs,
+    Snapshot, Stage, Wait,
 };
 use super::stops::Stops;
 
@@ -54,6 +54,9 @@ pub(super) enum Branch {
     PeerLease,
     Leader,
     Follower,
+    /// A read that missed an acknowledged write: on the caller's thread, or in any other way.
+    StaleLocalLease,
+    Stale,
     /// In another store: without a ReadIndex.
     Direct,
     Unknown,
@@ -86,10 +89,11 @@ pub(super) struct Way<'a> {
 }
 
 impl<'a> Way<'a> {
-    pub(super) fn of(assembly: &Assembly<'a>, read: &'a Attribution) -> Way<'a> {
-        let root = &assembly.traces().spans[read.root];
-        let outcome = match (&read.facts.error, &read.facts.waits_in) {
-            (Some(error), _) => Outcome::Failed(read.facts.error_type.as_ref().unwrap_or(error)),
+    /// Finds the way of a request. That of a retried one leads through its failed attempts to the last.
+    pub(super) fn of(assembly: &Assembly<'a>, request: &'a Attribution) -> Way<'a> {
+        let (root, read) = (&assembly.traces().spans[request.root], request.last_attempt());
+        let outcome = match (&request.facts.error, &request.facts.waits_in) {
+            (Some(error), _) => Outcome::Failed(request.facts.error_type.as_ref().unwrap_or(error)),
             (None, Some(_)) => Outcome::Unfinished,
             (None, None) => Outcome::Served,
         };
@@ -124,10 +128,18 @@ impl<'a> Way<'a> {
             way.add_statement_rows(read);
             return way;
         }
-        way.add_times(read);
+        way.add_times(request);
         way.add_outcome(read, root);
+        if request.retried.len() > 1 {
+            [FailedAttempts, RetryBackoff].into_iter().for_each(|stop| way.shown.add(stop));
+        }
         way.add_stops_between(read);
-        way.branch = way.find_branch(read);
+
+        way.branch = match way.find_branch(read) {
+            Branch::LocalLease if request.facts.has_missed_write => Branch::StaleLocalLease,
+            _ if request.facts.has_missed_write => Branch::Stale,
+            branch => branch,
+        };
         way
     }
 
@@ -162,7 +174,7 @@ impl<'a> Way<'a> {
                 self.calls.extend(row.map(|row| (Stop::Call(row), span)));
             }
 
-            // Further attempts count as backoff, and other stores have stages of their own.
+            // Further attempts and other stores have stages of their own.
             if &*span.name == "raft.retry" || span.has(Key::MessageType) {
                 continue;
             }
@@ -208,7 +220,6 @@ impl<'a> Way<'a> {
     /// Whether the attempt that is drawn has got past the read pool of a running store.
     fn has_asked_for_snapshot(&self, read: &Attribution) -> bool {
         let error = match self.outcome {
-            _ if is_retried_by_client(read) => read.facts.reject.as_deref(),
             Outcome::Failed(error) => Some(error),
             Outcome::Served | Outcome::Unfinished => None,
         };
@@ -234,7 +245,26 @@ impl<'a> Way<'a> {
     }
 
     /// Returns each wait of a read with the stop that has its time; `None` if that is its exit.
-    pub(super) fn places(&self, read: &Attribution) -> Vec<(Option<Stop>, Share)> {
+    pub(super) fn places(&self, request: &Attribution) -> Vec<(Option<Stop>, Share)> {
+        let last = request.last_attempt();
+        let mut places = self.places_of_attempt(last);
+
+        let is_outside =
+            |share: &&Share| share.to_ns <= last.start_ns || share.from_ns >= last.end_ns();
+        for share in
+            request.shares.iter().filter(is_outside).filter(|_| !request.retried.is_empty())
+        {
+            let stop = match share.state {
+                Backoff => RetryBackoff,
+                _ if share.from_ns >= last.end_ns() => Wait(Wake),
+                _ => FailedAttempts,
+            };
+            places.push((Some(stop), *share));
+        }
+        places
+    }
+
+    fn places_of_attempt(&self, read: &Attribution) -> Vec<(Option<Stop>, Share)> {
         let shares = || read.shares.iter().filter(|share| share.to_ns > share.from_ns);
 
         // The row of the wait for a response follows the ReadIndex. A read that failed before it sent one, or after a
@@ -279,10 +309,9 @@ impl<'a> Way<'a> {
             }
             EngineSnapshot | EngineRead => Engine,
             Queue if read.facts.has_read_pool() => ReadPool,
-            Backoff if read.facts.is_above_safe_ts() => LeaderRetry,
             Propose => or_wait(StageRole::Propose),
             Answer => or_wait(StageRole::ApplyReads),
-            Quorum if mode(read) == "replica_lease" => LeaderLease,
+            Quorum if read.facts.has_lease_of_leader() => LeaderLease,
             state => Wait(state),
         })
     }
@@ -317,9 +346,14 @@ impl<'a> Way<'a> {
         if self.outcome == Outcome::Served {
             self.shown.add(Response);
         }
-        // A retry on the same store may take no time.
-        if is_retried_by_client(read) {
-            self.shown.add(if read.facts.is_above_safe_ts() { LeaderRetry } else { Wait(Backoff) });
+
+        // The leader's part may take no time, and a read that failed afterwards has no mode to show it.
+        if self.recording == Recording::Stages && self.shown.has(Wait(LeaderAnswer)) {
+            self.shown.add(if read.facts.has_lease_of_leader() {
+                LeaderLease
+            } else {
+                Wait(Quorum)
+            });
         }
         if self.recording != Recording::Stages || !self.is_confirmed(read) {
             return;
@@ -432,10 +466,6 @@ impl<'a> Way<'a> {
 
 fn mode(read: &Attribution) -> &str {
     read.facts.mode.as_deref().unwrap_or("")
-}
-
-fn is_retried_by_client(read: &Attribution) -> bool {
-    read.facts.has_client_side_steps() && mode(read) == "read_index_retried"
 }
 
 /// Adds a wait to `places`. The parts of it that lie in a call go to the stop of that call, and the rest to `stop`.

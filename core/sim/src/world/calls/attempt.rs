@@ -9,7 +9,7 @@ use raftlens_core::engine::Engine as _;
 use raftlens_core::internal::{ResponseSlot, check_region_epoch};
 use raftlens_core::{
     Clock as _, Error, PeerId, RaftKv, ReadMode, ReadResponse, ReadValue, ReadWaits, RegionId,
-    RegionSnapshot, ScanRange, SnapContext, TraceContext,
+    RegionSnapshot, ScanRange, SnapContext, SnapshotFacts, TraceContext,
 };
 
 use super::CallEvent;
@@ -54,6 +54,8 @@ pub(super) struct Served {
     pub(super) is_stale: bool,
     pub(super) term: u64,
     pub(super) waits: ReadWaits,
+    /// `None` for a stale read, which may miss any write.
+    pub(super) snapshot: Option<SnapshotFacts>,
     /// The span that responded on the Raft thread.
     pub(super) trace: Option<TraceContext>,
 }
@@ -77,7 +79,7 @@ impl World {
         let request = &self.requests[op.0 as usize - 1];
         let (node, region) = (request.node, RegionId(request.region));
         let Some(call) = self.calls.open.get_mut(&op) else { return };
-        call.spans.start_attempt(request);
+        call.spans.start_attempt(request, call.attempt);
 
         let attempt = call.attempt;
         if !self.is_running(node) {
@@ -267,6 +269,7 @@ impl World {
             term: self.replica(request.node, request.region).map_or(0, |peer| peer.term),
             mode: Some(ReadMode::LeaseLocal),
             waits: ReadWaits { snapshot: took, ..ReadWaits::default() },
+            snapshot: None,
             trace: None,
         };
         self.read_engine(op, response, true)
@@ -280,7 +283,7 @@ impl World {
         is_stale: bool,
     ) -> Result<Served, Error> {
         let request = self.request(op);
-        let ReadResponse { result, term, mode, mut waits, trace } = response;
+        let ReadResponse { result, term, mode, mut waits, snapshot: facts, trace } = response;
         let ReadValue::Snapshot(snapshot) = result? else {
             return Err(Error::Stopped(RegionId(request.region)));
         };
@@ -303,6 +306,6 @@ impl World {
         waits.engine = clock.monotonic_raw_now().saturating_since(before);
 
         let mode = mode.unwrap_or(ReadMode::ReadIndex);
-        Ok(Served { value, mode, is_stale, term, waits, trace })
+        Ok(Served { value, mode, is_stale, term, waits, snapshot: facts, trace })
     }
 }

@@ -148,6 +148,7 @@ impl World {
                 .saturating_add(there_ns)
                 .saturating_add(back_ns);
         }
+        self.update_record(op, |record| record.transit_ns += round_trip_ns);
         self.calls.open.insert(op, call);
         self.schedule_call(round_trip_ns, CallEvent::Arrive { op });
     }

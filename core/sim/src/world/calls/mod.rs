@@ -81,6 +81,8 @@ pub struct CallRecord {
     pub queued_ns: u64,
     /// The sum of the client's sleeps, in nanoseconds.
     pub slept_ns: u64,
+    /// The sum of its round trips to other stores, in nanoseconds.
+    pub transit_ns: u64,
     /// The timestamp of a stale read, in nanoseconds of true time.
     pub read_ts: Option<u64>,
 }

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use raftlens_core::internal::reason;
-use raftlens_core::{Error, ReadResponse, ReadWaits, RegionId};
+use raftlens_core::{Error, ReadResponse, ReadWaits, RegionId, TraceContext};
 
 use super::attempt::Phase;
 use super::busy_threshold::TaskTime;
@@ -66,6 +66,38 @@ impl ReadPoolWork {
 /// The time of all threads by their work, in nanoseconds.
 type BusyTimes = BTreeMap<ReadPoolWork, u64>;
 
+/// A task that has had a thread.
+#[derive(Debug)]
+pub(super) struct PoolTask {
+    pub(super) length_ns: u64,
+    pub(super) region: u64,
+    pub(super) trace: Option<TraceContext>,
+    until_ns: u64,
+}
+
+/// Finds the longest task that ran after some time.
+///
+/// It is the monotonic queue of a sliding-window maximum: a task is dropped once another one is at least as
+/// long and ends no earlier. So the tasks ascend by their end, and descend by their length.
+#[derive(Debug, Default)]
+struct LongestTasks(Vec<PoolTask>);
+
+impl LongestTasks {
+    fn add(&mut self, task: PoolTask) {
+        if self.since(task.until_ns).is_some_and(|later| later.length_ns >= task.length_ns) {
+            return;
+        }
+
+        let earlier = self.0.partition_point(|other| other.until_ns <= task.until_ns);
+        let longer = self.0[..earlier].partition_point(|other| other.length_ns > task.length_ns);
+        self.0.splice(longer..earlier, [task]);
+    }
+
+    fn since(&self, at_ns: u64) -> Option<&PoolTask> {
+        self.0.get(self.0.partition_point(|task| task.until_ns <= at_ns))
+    }
+}
+
 /// The state of one pool.
 #[derive(Debug, Default)]
 pub(crate) struct ReadPool {
@@ -76,6 +108,7 @@ pub(crate) struct ReadPool {
     /// The whole length of all tasks that have begun.
     begun: BusyTimes,
     task_time: TaskTime,
+    longest: LongestTasks,
 }
 
 impl ReadPool {
@@ -135,7 +168,7 @@ impl World {
         });
         if is_busy || is_full && may_refuse {
             let longest = pool.busy.iter().max_by_key(|(_, until_ns)| *until_ns);
-            spans::end_read_pool(span, longest.map(|(work, _)| *work));
+            spans::end_read_pool(span, longest.map(|(work, _)| *work), pool.longest.since(now_ns));
             let reason = if is_busy { reason::READ_POOL_BUSY } else { reason::READ_POOL_FULL };
             return self.end_attempt(op, Err(Error::ServerIsBusy { region, reason }));
         }
@@ -155,6 +188,7 @@ impl World {
             }
             let Some(mut call) = self.calls.open.remove(&op) else { continue };
             let response = self.leave_queue(op, &mut call);
+            let trace = self.config.tracer.context_of(call.spans.attempt());
             self.calls.open.insert(op, call);
 
             let (task, now_ns) = (self.run_task(op, response), self.now_ns());
@@ -168,7 +202,9 @@ impl World {
                 continue;
             };
             let (length_ns, incarnation) = (until_ns - self.now_ns(), self.node(node).incarnation);
+            let region = self.request(op).region;
             if let Some(running) = &mut self.node_mut(node).running {
+                running.read_pool.longest.add(PoolTask { length_ns, region, trace, until_ns });
                 let begun_ns = running.read_pool.begun.entry(work).or_default();
                 *begun_ns = begun_ns.saturating_add(length_ns);
                 running.read_pool.busy.push((work, until_ns));
@@ -202,9 +238,11 @@ impl World {
         };
 
         let (now_ns, running) = (self.now_ns(), &self.node(self.request(op).node).running);
-        let work =
-            running.as_ref().and_then(|store| store.read_pool.main_work(&wait.busy_before, now_ns));
-        spans::end_read_pool(wait.span, work);
+        let pool = running.as_ref().map(|store| &store.read_pool);
+        let work = pool.and_then(|pool| pool.main_work(&wait.busy_before, now_ns));
+        let longest =
+            pool.filter(|_| work.is_some()).and_then(|it| it.longest.since(wait.since_ns));
+        spans::end_read_pool(wait.span, work, longest);
         self.update_record(op, |record| record.queued_ns += now_ns - wait.since_ns);
         response
     }

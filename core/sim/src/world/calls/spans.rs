@@ -11,14 +11,14 @@
 
 use std::time::Duration;
 
-use raftlens_core::internal::record_error;
+use raftlens_core::internal::{record_error, record_snapshot};
 use raftlens_core::{Error, HandOver, ReadMode, RejectReason, Tracer};
 use tracing::Span;
 use tracing::field::Empty;
 
 use super::attempt::Served;
 use super::backoff::BackoffKind;
-use super::read_pool::{PoolSize, ReadPoolWork};
+use super::read_pool::{PoolSize, PoolTask, ReadPoolWork};
 use super::safe_ts::Lag;
 use crate::world::requests::{AskRead, OpId, Request, RequestBody};
 
@@ -36,6 +36,7 @@ macro_rules! attempt_span {
             wait.apply_ns = Empty, wait.snapshot_ns = Empty, wait.engine_ns = Empty,
             engine.thread = Empty, engine.block_reads = Empty, engine.block_read_ns = Empty,
             engine.tombstones = Empty, engine.keys = Empty,
+            snapshot.applied_index = Empty, lease.remaining_ns = Empty,
             otel.status_code = Empty, error.type = Empty, error = Empty $(, $($fields)*)?
         )
     };
@@ -73,9 +74,11 @@ impl CallSpans {
         self.attempt.as_ref().unwrap_or(&self.root)
     }
 
-    pub(super) fn start_attempt(&mut self, request: &Request) {
-        self.attempt =
-            self.retry.as_ref().map(|retry| attempt_span!(retry, "raft.attempt", request));
+    /// Starts the attempt with this index. Some before it may have left no span.
+    pub(super) fn start_attempt(&mut self, request: &Request, index: usize) {
+        let number = index as i64 + 1;
+        let span = |retry| attempt_span!(retry, "raft.attempt", request, attempt.number = number);
+        self.attempt = self.retry.as_ref().map(span);
     }
 
     /// Ends an attempt that the client will repeat, and starts its sleep.
@@ -112,6 +115,7 @@ impl CallSpans {
 
         span.record("read.mode", if served.is_stale { STALE_READ } else { served.mode.as_str() });
         record_time("wait.snapshot_ns", waits.snapshot);
+        record_snapshot(span, served.snapshot);
         if !matches!(served.mode, ReadMode::LeaseLocal | ReadMode::LeaseShared) {
             record_time("wait.mailbox_ns", waits.mailbox);
             record_time("wait.quorum_ns", waits.quorum);
@@ -146,13 +150,19 @@ pub(super) fn read_pool(attempt: &Span, size: Option<PoolSize>, queued: usize) -
     let Some(size) = size else { return Span::none() };
     tracing::info_span!(
         parent: attempt, "raft.read_pool",
-        pool.threads = size.threads as i64, pool.queued = queued as i64, wait.state = Empty
+        pool.threads = size.threads as i64, pool.queued = queued as i64, wait.state = Empty,
+        pool.longest_ns = Empty, pool.longest_region_id = Empty, pool.longest_trace_id = Empty
     )
 }
 
-/// Ends that wait, with the work that kept the threads busy.
-pub(super) fn end_read_pool(span: Span, work: Option<ReadPoolWork>) {
+/// Ends that wait, with the work that kept the threads busy, and the longest task of it.
+pub(super) fn end_read_pool(span: Span, work: Option<ReadPoolWork>, longest: Option<&PoolTask>) {
     span.record("wait.state", work.map(ReadPoolWork::as_str));
+
+    let Some(task) = longest else { return };
+    span.record("pool.longest_ns", task.length_ns as i64);
+    span.record("pool.longest_region_id", task.region as i64);
+    span.record("pool.longest_trace_id", task.trace.map(|it| format!("{:032x}", it.trace_id)));
 }
 
 /// Records the check of a stale read, with its `lag` if it was refused.

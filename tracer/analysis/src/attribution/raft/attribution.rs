@@ -50,11 +50,36 @@ pub struct Attribution {
     pub duration_ns: u64,
     /// The wait intervals, in time order and without gaps.
     pub shares: Vec<Share>,
-    /// The recorded facts.
+    /// The recorded facts. If its client retried, they have the first target and the outcome.
     pub facts: Facts,
+    /// The attempts of a request that its client retried, in time order; otherwise empty. Each has its
+    /// own store, waits and error.
+    pub retried: Vec<Attribution>,
 }
 
 impl Attribution {
+    /// Returns its attempts. A request that was not retried is its only one.
+    pub fn attempts(&self) -> &[Attribution] {
+        if self.retried.is_empty() { std::slice::from_ref(self) } else { &self.retried }
+    }
+
+    /// Returns the number of the attempt with this index, counted from 1. A client need not record them all.
+    pub fn attempt_number(&self, attempt: usize) -> usize {
+        let recorded = self.retried.get(attempt).and_then(|it| it.facts.attempt_number);
+        recorded.map_or(0, |number| number as usize).max(attempt + 1)
+    }
+
+    /// Returns the attempt that has the outcome.
+    pub fn last_attempt(&self) -> &Attribution {
+        self.retried.last().unwrap_or(self)
+    }
+
+    /// Returns the time from the end of the attempt with this index to the next one, or to the end.
+    pub fn backoff_after(&self, attempt: usize) -> Range<u64> {
+        let from_ns = self.attempts().get(attempt).map_or(self.end_ns(), Attribution::end_ns);
+        from_ns..self.attempts().get(attempt + 1).map_or(self.end_ns(), |next| next.start_ns)
+    }
+
     /// Nanoseconds in one state.
     pub fn in_state_ns(&self, state: WaitState) -> u64 {
         let shares = self.shares.iter().filter(|share| share.state == state);
@@ -85,11 +110,7 @@ impl Attribution {
 
     /// Returns the end of the first attempt that failed, or else of the request.
     pub(crate) fn failed_ns(&self) -> u64 {
-        let mut backoffs = self.shares.iter().filter(|share| share.state == WaitState::Backoff);
-
-        // The attempts before the one that made a client sleep were only redirected.
-        let backoff =
-            if self.facts.has_client_side_steps() { backoffs.next_back() } else { backoffs.next() };
+        let backoff = self.shares.iter().find(|share| share.state == WaitState::Backoff);
         backoff.map_or(self.end_ns(), |share| share.from_ns)
     }
 
@@ -192,6 +213,7 @@ pub(super) fn attribute_attempt<'a, S: SpanSet>(
         end = retry.start_ns().clamp(now, end);
         facts.error_type = retry.text(Key::ErrorType).cloned();
         facts.error.clone_from(&facts.error_type);
+        facts.waits_in = None;
     }
 
     if let Some(leader) = stages.batch_leader(assembly) {
@@ -226,6 +248,7 @@ pub(super) fn attribute_attempt<'a, S: SpanSet>(
         duration_ns: end - now,
         shares: timeline.shares,
         facts,
+        retried: Vec::new(),
     };
     client_side::add_steps(&mut read, &stages.outer);
     Some(read)

@@ -3,9 +3,9 @@
 //! Each is a span, whose `wait.state` says what it waited for. They are among the
 //! itemized waits of [`Facts`], as the same steps of a logged statement are.
 
-use raftlens_model::WaitState;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::{Key, SpanSet, SpanView};
+use raftlens_model::{TraceId, WaitState};
 
 use super::attribution::{Attribution, Share};
 use super::facts::{Facts, ReadKind};
@@ -25,6 +25,17 @@ pub(crate) const READ_POOL_FULL: &str = "read_pool_full";
 pub(crate) const READ_POOL_BUSY: &str = "read_pool_busy";
 pub(crate) const SAFE_TS_LAGS: &str = "safe_ts_lags";
 
+/// The longest task that ran in a read pool while a read waited there.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PoolTask {
+    /// Its length, in nanoseconds.
+    pub length_ns: u64,
+    /// The region of its read.
+    pub region: Option<i64>,
+    /// The trace of its read.
+    pub trace_id: Option<TraceId>,
+}
+
 impl Facts {
     /// Iterates over the spans of the outer half with this name.
     pub fn client_side_steps(&self, name: &'static str) -> impl Iterator<Item = &LoggedWait> {
@@ -42,6 +53,11 @@ impl Facts {
         self.client_side_steps(READ_POOL).next().is_some()
     }
 
+    /// Whether the client of a retried request has recorded a sleep.
+    pub fn has_slept(&self) -> bool {
+        self.client_side_steps(BACKOFF).next().is_some()
+    }
+
     /// Whether a traced read was checked against a safe-ts.
     pub fn is_stale_read(&self) -> bool {
         self.client_side_steps(SAFE_TS).next().is_some()
@@ -54,11 +70,19 @@ impl Facts {
 
     /// Returns the name of a wait state, if the outer half has one of its own for it.
     pub(super) fn client_side_label(&self, state: WaitState) -> Option<&'static str> {
-        match state {
-            WaitState::Queue if self.has_read_pool() => Some("read pool"),
-            WaitState::Backoff if self.is_above_safe_ts() => Some("retry on the leader"),
-            _ => None,
+        (state == WaitState::Queue && self.has_read_pool()).then_some("read pool")
+    }
+
+    /// Keeps the task that a `raft.read_pool` span names, if that is the longest so far.
+    fn add_pool_task<'a>(&mut self, span: impl SpanView<'a>) {
+        let Some(length_ns) = span.nanoseconds(Key::PoolLongest) else { return };
+        if self.pool_task.as_ref().is_some_and(|known| known.length_ns >= length_ns) {
+            return;
         }
+
+        let trace = span.text(Key::PoolTrace).and_then(|hex| u128::from_str_radix(hex, 16).ok());
+        let (region, trace_id) = (span.number(Key::PoolRegion), trace.map(TraceId));
+        self.pool_task = Some(Box::new(PoolTask { length_ns, region, trace_id }));
     }
 
     fn add_client_side_step<'a>(&mut self, span: impl SpanView<'a>, state: WaitState) {
@@ -83,6 +107,7 @@ pub(super) fn add_steps<'a>(read: &mut Attribution, spans: &[impl SpanView<'a>])
     for span in spans {
         if &**span.name() == READ_POOL {
             read.facts.add_client_side_step(*span, WaitState::Queue);
+            read.facts.add_pool_task(*span);
             move_to_queue(&mut read.shares, span.start_ns(), span.end_ns());
             continue;
         }
@@ -119,22 +144,4 @@ pub(super) fn add_sleeps<S: SpanSet>(facts: &mut Facts, assembly: &Assembly<'_, 
     for sleep in sleeps {
         facts.add_client_side_step(sleep, WaitState::Backoff);
     }
-}
-
-/// Returns the attempt after which the client first slept, unless that is the first. Those before it were
-/// only redirected.
-pub(super) fn attempt_before_sleep<S: SpanSet>(
-    assembly: &Assembly<'_, S>,
-    retry: usize,
-) -> Option<usize> {
-    let children = || {
-        let indices = assembly.children(retry).iter();
-        indices.filter_map(|at| Some((*at, assembly.traces().view(*at)?)))
-    };
-
-    let sleeps = children().filter(|(_, span)| &**span.name() == BACKOFF);
-    let slept_ns = sleeps.map(|(_, span)| span.start_ns()).min()?;
-    let failed =
-        children().filter(|(_, span)| span.has(Key::ErrorType) && span.end_ns() <= slept_ns);
-    failed.max_by_key(|(_, span)| (span.end_ns(), span.span_id())).map(|(at, _)| at)
 }

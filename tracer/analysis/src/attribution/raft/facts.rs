@@ -5,6 +5,7 @@ use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, SpanId, SpanKind, TraceId, WaitState};
 
 use crate::attribution::extensions;
+use crate::attribution::raft::client_side::PoolTask;
 use crate::attribution::raft::engine::EngineUse;
 use crate::attribution::raft::errors::{is_cancellation, known_error};
 use crate::attribution::raft::logged::{Logged, LoggedWaits};
@@ -149,6 +150,8 @@ impl Ack {
 /// The facts recorded in the spans of a read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Facts {
+    /// The span of a traced request or attempt.
+    pub span_id: SpanId,
     /// The store that served the read.
     pub store: Option<i64>,
     /// The region.
@@ -192,6 +195,18 @@ pub struct Facts {
     pub read_index: Option<i64>,
     /// The applied index when the Raft thread received the read.
     pub applied_index: Option<i64>,
+    /// The log index that the request is ordered at: that of a write, or the applied index of a read's snapshot.
+    pub log_index: Option<i64>,
+    /// For a read that shares a snapshot, the time since its batch arrived, in nanoseconds.
+    pub batch_age_ns: Option<u64>,
+    /// The recorded number of a later attempt.
+    pub attempt_number: Option<u32>,
+    /// Whether the analysis has found that a read missed an acknowledged write.
+    pub has_missed_write: bool,
+    /// Whether the lease had run out while the region hibernated.
+    pub has_hibernated: bool,
+    /// The longest task during its waits in a read pool.
+    pub pool_task: Option<Box<PoolTask>>,
     /// The engine's work, if any.
     pub engine: Option<EngineUse>,
     /// The error message.
@@ -277,6 +292,7 @@ impl Facts {
         let has_batch_leader =
             applied.is_some_and(|span| span.links().any(|link| link.kind == Some("batch")));
         let facts = Facts {
+            span_id: root.span_id(),
             store: root.number(Key::Store),
             region: root.number(Key::Region),
             asked: match reject.as_deref() {
@@ -298,7 +314,7 @@ impl Facts {
                 .or(stages.phase(Role::ApplyWait))
                 .and_then(|span| span.nanoseconds(Key::ApplyDisk)),
             lease: state.as_deref().map(lease_label),
-            lease_remaining_ns: lease.and_then(|span| span.number(Key::LeaseRemaining)),
+            lease_remaining_ns: lease.unwrap_or(root).number(Key::LeaseRemaining),
             lease_renewed_by: text(lease, Key::LeaseRenewedBy),
             batch_leader: None,
             joined_renewal: has_joined && !has_batch_leader && applied.is_some(),
@@ -311,6 +327,17 @@ impl Facts {
                 .or(stages.phase(Role::ApplyWait))
                 .and_then(|span| span.number(Key::ReadIndex)),
             applied_index: stages.propose.and_then(|span| span.number(Key::AppliedIndex)),
+            log_index: root.number(if stages.is_write {
+                Key::WriteIndex
+            } else {
+                Key::SnapshotIndex
+            }),
+            batch_age_ns: root.nanoseconds(Key::BatchAge),
+            has_hibernated: text(stages.propose, Key::LeaseExpiredIn).as_deref()
+                == Some("hibernation"),
+            pool_task: None,
+            attempt_number: root.number(Key::AttemptNumber).and_then(|it| u32::try_from(it).ok()),
+            has_missed_write: false,
             engine,
             error: text(Some(root), Key::Error),
             error_type: text(Some(root), Key::ErrorType),
@@ -406,6 +433,18 @@ impl Facts {
     /// Whether a follower served the read, through a ReadIndex request to its leader.
     pub fn asked_leader(&self) -> bool {
         self.role.as_deref().is_some_and(|role| role != "leader") && !self.is_stale_read()
+    }
+
+    /// Whether the leader answered a follower from its lease. A read that failed afterwards has no mode.
+    pub fn has_lease_of_leader(&self) -> bool {
+        match self.mode.as_deref() {
+            Some(mode) => mode == "replica_lease",
+            None => {
+                self.asked_leader()
+                    && self.lease.as_deref() == Some("valid")
+                    && self.acks.is_empty()
+            }
+        }
     }
 
     /// Iterates over the mailbox waits of the read and of its ReadIndex messages.

@@ -1,20 +1,13 @@
-//! Joins the attempts of a read or write that its client retried into one request.
-//!
-//! The attempts may have gone to different stores, and a request has the facts of only one. So one
-//! attempt keeps its waits, and the others count as backoff, together with the pauses between them.
+//! Attributes a read or write that its client retried: each attempt alone, and the backoffs between them.
 
 use raftlens_model::WaitState;
 use raftlens_model::internal::assemble::Assembly;
 use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 
 use super::attribution::{Attribution, Share, attribute_attempt};
-use super::client_side::{BACKOFF, add_sleeps, attempt_before_sleep};
-use super::errors::is_region_mismatch;
-use super::facts::RETRIED;
+use super::client_side::{BACKOFF, add_sleeps};
+use super::facts::{Facts, RETRIED, ReadKind, WRITE};
 use super::stages::Stages;
-
-/// A store that redirects a request does so within this many nanoseconds: the lowest slow threshold.
-const MAX_REDIRECT_NS: u64 = 1_000_000;
 
 /// Attributes the request at `root`, whose `raft.retry` span has the index `retry`.
 pub(super) fn attribute_retried<'a, S: SpanSet>(
@@ -23,48 +16,94 @@ pub(super) fn attribute_retried<'a, S: SpanSet>(
     retry: usize,
     stages: Stages<S::View<'a>>,
 ) -> Option<Attribution> {
-    let spans = assembly.traces();
-    let request = spans.view(root)?;
-    let (start_ns, end_ns) = (request.start_ns(), request.end_ns().max(request.start_ns()));
-    let mut read = attribute_attempt(assembly, root, stages)?;
-    let (asked, first_error) = (read.facts.asked, read.facts.error_type.clone());
+    let span = assembly.traces().view(root)?;
+    let end_ns = span.end_ns().max(span.start_ns());
+    let first = attribute_attempt(assembly, root, stages)?;
 
-    // A first attempt that was only redirected explains no sleep. But after a split, the client sleeps
-    // because the new region has yet to elect its leader.
-    let is_redirect = read.duration_ns < MAX_REDIRECT_NS;
-    let has_old_region = first_error.as_deref().is_some_and(is_region_mismatch);
-    if let Some(at) =
-        attempt_before_sleep(assembly, retry).filter(|_| is_redirect && !has_old_region)
-    {
-        read = attribute_attempt(assembly, at, Stages::new(assembly, at))?;
+    let mut request = Attribution {
+        root,
+        trace_id: first.trace_id,
+        start_ns: first.start_ns,
+        duration_ns: end_ns - first.start_ns,
+        shares: Vec::new(),
+        facts: facts_of_request(span, &first.facts),
+        retried: vec![first],
+    };
+    for mut attempt in later_attempts(assembly, retry) {
+        // Its store may have another clock than the client.
+        let since_ns = request.last_attempt().end_ns();
+        attempt.move_into(since_ns, end_ns);
+        request.retried.push(attempt);
     }
 
-    // That attempt shows why there were retries, unless a later one took most of the time.
-    for at in assembly.children(retry) {
-        let attempt = spans.view(*at)?;
-        let is_inside = start_ns <= attempt.start_ns() && attempt.end_ns() <= end_ns;
-        if is_inside
-            && &**attempt.name() != BACKOFF
-            && attempt.duration_ns() > request.duration_ns() / 2
-        {
-            read = attribute_attempt(assembly, *at, Stages::new(assembly, *at))?;
+    // A read is known to be a scan only once it has read the engine.
+    if request.last_attempt().facts.asked == ReadKind::Scan {
+        request.facts.asked = ReadKind::Scan;
+    }
+    add_sleeps(&mut request.facts, assembly, retry);
+    request.join_attempts();
+    Some(request)
+}
+
+/// Returns the facts of a whole request: what its `first` attempt asked for, and its own outcome.
+fn facts_of_request<'a>(span: impl SpanView<'a>, first: &Facts) -> Facts {
+    Facts {
+        span_id: span.span_id(),
+        store: first.store,
+        region: first.region,
+        asked: first.asked,
+        mode: Some(if first.is_write() { WRITE } else { RETRIED }.into()),
+        reject: first.error_type.clone(),
+        error: span.text(Key::Error).cloned(),
+        error_type: span.text(Key::ErrorType).cloned(),
+        waits_in: span.text(Key::WaitsIn).cloned(),
+        waits: first.waits.clone(),
+        ..Facts::default()
+    }
+}
+
+/// Returns the attempts below the `raft.retry` span with the index `retry`, in time order.
+fn later_attempts<S: SpanSet>(assembly: &Assembly<'_, S>, retry: usize) -> Vec<Attribution> {
+    let is_attempt =
+        |at: &usize| assembly.traces().view(*at).is_some_and(|it| *it.name() != *BACKOFF);
+    let mut spans = Vec::from_iter(assembly.children(retry).iter().copied().filter(is_attempt));
+    spans.sort_by(|one, other| assembly.compare(*one, *other));
+
+    let attribute = |at| attribute_attempt(assembly, at, Stages::new(assembly, at));
+    let mut attempts = Vec::from_iter(spans.into_iter().filter_map(attribute));
+
+    // Attempts that take no time begin together, and only the last can have succeeded.
+    attempts.sort_by_key(|it| (it.start_ns, it.end_ns(), it.facts.error.is_none()));
+    attempts
+}
+
+impl Attribution {
+    /// Cuts an attempt to the time from `from_ns` to `to_ns`.
+    fn move_into(&mut self, from_ns: u64, to_ns: u64) {
+        let clamp = |ns: u64| ns.clamp(from_ns, to_ns.max(from_ns));
+        let (start_ns, end_ns) = (clamp(self.start_ns), clamp(self.end_ns()));
+        (self.start_ns, self.duration_ns) = (start_ns, end_ns - start_ns);
+
+        self.shares.retain_mut(|share| {
+            (share.from_ns, share.to_ns) = (clamp(share.from_ns), clamp(share.to_ns));
+            share.from_ns < share.to_ns
+        });
+    }
+
+    /// Makes the waits of a retried request those of its attempts, with the backoff after each.
+    pub(crate) fn join_attempts(&mut self) {
+        let mut shares = Vec::new();
+        for (at, attempt) in self.retried.iter().enumerate() {
+            shares.extend(&attempt.shares);
+
+            // After a result, the client only has to wake up.
+            let rest = self.backoff_after(at);
+            let is_over = at + 1 == self.retried.len() && attempt.facts.is_answered();
+            let state = if is_over { WaitState::Wake } else { WaitState::Backoff };
+            if !rest.is_empty() {
+                shares.push(Share { state, from_ns: rest.start, to_ns: rest.end });
+            }
         }
+        self.shares = shares;
     }
-
-    let state = WaitState::Backoff;
-    read.shares.insert(0, Share { state, from_ns: start_ns, to_ns: read.start_ns });
-    read.shares.push(Share { state, from_ns: read.end_ns(), to_ns: end_ns });
-    read.shares.retain(|share| share.from_ns < share.to_ns);
-
-    // The outcome is that of the whole request.
-    let facts = &mut read.facts;
-    facts.reject = facts.error_type.take().or(first_error);
-    facts.asked = asked;
-    add_sleeps(facts, assembly, retry);
-    if !facts.is_write() {
-        facts.mode = Some(RETRIED.into());
-    }
-    facts.error = request.text(Key::Error).cloned();
-    facts.error_type = request.text(Key::ErrorType).cloned();
-    Some(Attribution { root, start_ns, duration_ns: end_ns - start_ns, ..read })
 }

@@ -43,10 +43,7 @@ impl Sightings {
     /// Adds the leader that answered a request. A deposed one takes requests too, but answers none.
     pub(super) fn add_request(&mut self, request: &Attribution) {
         let facts = &request.facts;
-
-        // The facts of a read that its client retried are those of the attempt that failed.
-        let is_retried = request.shares.last().is_some_and(|last| last.state == WaitState::Backoff);
-        if facts.error.is_some() || facts.waits_in.is_some() || is_retried {
+        if facts.error.is_some() || facts.waits_in.is_some() {
             return;
         }
 
@@ -130,6 +127,23 @@ impl Timelines {
             [last, next] => last.or(next).and_then(|election| election.peer),
         };
         recorded.or_else(|| Some(self.sightings_around(region, at_ns)[0]?.store))
+    }
+
+    /// Whether leaders of more than one Raft group were seen.
+    pub(crate) fn has_several_regions(&self) -> bool {
+        self.sightings.0.keys().flatten().nth(1).is_some()
+    }
+
+    /// Returns the elections that a store won within a period, each from its lost leader on.
+    pub(crate) fn won_elections(&self, region: Option<i64>, period: &Period) -> Vec<&State> {
+        let mut won = self.states.in_group(FactKind::Election, region, period);
+        won.retain(|it| {
+            it.leader == Some(it.store)
+                && it.period.end > period.start
+                && it.period.end <= period.end
+        });
+        won.sort_by_key(|election| election.period.end);
+        won
     }
 
     /// Whether a store led any Raft group at a time.

@@ -52,15 +52,22 @@ impl Liveness {
         has_room.then(|| self.0.entry(store).or_default())
     }
 
-    /// Adds a span of a store.
-    pub(super) fn add<'a>(&mut self, span: impl SpanView<'a>, role: Role, store: i64) {
+    /// Adds a span of a store. Of a request with a `retry`, only the first attempt was on that store.
+    pub(super) fn add<'a, V: SpanView<'a>>(
+        &mut self,
+        span: V,
+        retry: Option<V>,
+        role: Role,
+        store: i64,
+    ) {
         // A store records its stop as it begins, so that is no sign of life.
         if role == Role::Fact && span.store_fact().is_some_and(|it| it.kind == FactKind::Stop) {
             return;
         }
 
         let Some(signs) = self.entry(store) else { return };
-        let (start_ns, error) = (span.start_ns(), span.text(Key::ErrorType));
+        let (start_ns, error) = (span.start_ns(), retry.unwrap_or(span).text(Key::ErrorType));
+        let end_ns = retry.map_or(span.end_ns(), V::start_ns);
         if matches!(role, Role::Read | Role::Write) {
             signs.add_request(start_ns);
         }
@@ -69,12 +76,12 @@ impl Liveness {
         let is_request = matches!(role, Role::Read | Role::Write | Role::RetryAttempt);
         if is_request && error.is_some_and(|error| *error == *STORE_DOWN) {
             // One that had been waiting there ends when the store does.
-            let has_waited = span.duration_ns() >= MIN_SLOW_NS;
-            signs.heard_ns.extend(has_waited.then(|| span.end_ns() - 1));
-            return signs.down_ns.push(span.end_ns());
+            let has_waited = end_ns.saturating_sub(start_ns) >= MIN_SLOW_NS;
+            signs.heard_ns.extend(has_waited.then(|| end_ns - 1));
+            return signs.down_ns.push(end_ns);
         }
         if is_request && !span.has(Key::WaitsIn) && error.is_none_or(|error| !ends_a_wait(error)) {
-            signs.last_response_ns = signs.last_response_ns.max(span.end_ns());
+            signs.last_response_ns = signs.last_response_ns.max(end_ns);
         }
         signs.heard_ns.push(start_ns);
         signs.last_span_ns = signs.last_span_ns.max(start_ns);
@@ -141,7 +148,7 @@ impl Liveness {
     }
 
     /// Whether a store began any span within a period, or a message from it was handled.
-    pub(super) fn was_heard(&self, store: i64, period: &Period) -> bool {
+    pub(crate) fn was_heard(&self, store: i64, period: &Period) -> bool {
         let next_ns = self.0.get(&store).and_then(|seen| first_from(&seen.heard_ns, period.start));
         next_ns.is_some_and(|at_ns| at_ns <= period.end)
     }

@@ -9,6 +9,7 @@
 //! |---|---|
 //! | what the stores recorded of their own state | `states.rs`; why one was long in `thread_states.rs` |
 //! | who led | `leaders.rs` |
+//! | which writes were acknowledged, and when | `acknowledged.rs` |
 //! | who was up | `liveness.rs` |
 //! | fsyncs, applies, stalls and handled messages | `store/`; inferred ones in `blockers.rs` |
 //! | the gaps between the calls of a Raft loop | `measured.rs` |
@@ -21,6 +22,7 @@
 //! Clocks are corrected before, in `prepare/clocks/`. Timelines hold a bounded number of recent
 //! entries, and histograms of all.
 
+pub(crate) mod acknowledged;
 mod blockers;
 pub(crate) mod coverage;
 pub(crate) mod engine_work;
@@ -45,6 +47,7 @@ use raftlens_model::internal::view::store_facts::FactKind;
 use raftlens_model::internal::view::{Key, SpanSet, SpanView};
 use raftlens_model::{SpanKind, TraceId};
 
+use self::acknowledged::AcknowledgedWrites;
 use self::leaders::{Sighting, Sightings};
 use self::link_table::LinkTable;
 use self::links::Links;
@@ -75,6 +78,9 @@ pub struct Timelines {
     pub(crate) links: Links,
     pub(crate) link_table: LinkTable,
     pub(crate) load: Load,
+    pub(crate) acknowledged: AcknowledgedWrites,
+    /// For each store in a process with others, the lowest ID among them. They have one clock.
+    processes: BTreeMap<i64, i64>,
     /// The stores that messages came from, whether or not they have spans.
     senders: BTreeSet<i64>,
     pub(crate) liveness: Liveness,
@@ -112,7 +118,7 @@ impl Timelines {
                 let Some(store) = store else { continue };
 
                 self.states.add(span, role, store);
-                self.liveness.add(span, role, store);
+                self.liveness.add(span, retry_of(assembly, at, role), role, store);
                 if role == Role::Fact {
                     continue;
                 }
@@ -137,6 +143,11 @@ impl Timelines {
                     steps.extend((!span.has(Key::Poller)).then_some((store, span)));
                 }
             }
+        }
+
+        for stores in processes.groups().filter(|stores| stores.len() <= MAX_STORES) {
+            let lowest = stores.first().copied().unwrap_or_default();
+            self.processes.extend(stores.iter().map(|store| (*store, lowest)));
         }
 
         // Only now is it known whether the Raft loop itself handles messages.
@@ -260,16 +271,19 @@ impl Timelines {
 
     /// Adds the messages of a traced read or write. Call [`settle`](Self::settle) after the last.
     pub(crate) fn add_request(&mut self, request: &Attribution) {
-        let facts = &request.facts;
-        if facts.logged.is_some() {
+        if request.facts.logged.is_some() {
             return;
         }
 
-        self.is_self_accounting |= facts.stay.is_some_and(|wait| wait.poller_ns.is_some());
         self.load.add(request.start_ns..request.end_ns());
-        self.links.add_request(request, self.is_self_accounting);
-        self.link_table.add_request(request);
-        self.sightings.add_request(request);
+        for attempt in request.attempts() {
+            let stay = attempt.facts.stay;
+            self.is_self_accounting |= stay.is_some_and(|wait| wait.poller_ns.is_some());
+            self.links.add_request(attempt, self.is_self_accounting);
+            self.link_table.add_request(attempt);
+            self.sightings.add_request(attempt);
+        }
+        self.acknowledged.add(request.last_attempt());
     }
 
     /// Prepares the requests so far for queries.
@@ -278,6 +292,12 @@ impl Timelines {
         self.sightings.settle();
         self.states.infer_elections(&self.sightings);
         self.judge_links();
+    }
+
+    /// Whether two stores are one, or run in one process.
+    pub(crate) fn share_process(&self, one: i64, other: i64) -> bool {
+        let process = |store| self.processes.get(&store).copied().unwrap_or(store);
+        process(one) == process(other)
     }
 
     /// Returns the timeline of a store that has recorded a span.
@@ -296,7 +316,16 @@ impl Timelines {
         let period = widened(&(request.start_ns..request.end_ns()), request.duration_ns / 20 + 1);
         let keys = (request.trace_id, period.start, false)..=(request.trace_id, period.end, true);
         let all = self.quorums.range(keys).map(|(_, quorum)| quorum);
+
+        // The quorum just after an attempt that failed is that of the next one.
+        let all = all.filter(|it| request.facts.error.is_none() || it.at_ns <= request.end_ns());
         all.max_by_key(|quorum| quorum.has_members())
+    }
+
+    /// Returns the recorded quorums of a request, each with the index of its attempt.
+    pub fn quorums_of(&self, request: &Attribution) -> Vec<(usize, Quorum)> {
+        let attempts = request.attempts().iter().enumerate();
+        attempts.filter_map(|(at, attempt)| Some((at, self.quorum_of(attempt)?.clone()))).collect()
     }
 
     /// Whether a Raft thread ran well within a recorded stall. To the store, a jump of its clock looks
@@ -314,6 +343,22 @@ impl Timelines {
     pub(crate) fn store_of(&self, request: &Attribution) -> Option<i64> {
         self.request_stores.get(&(request.end_ns(), request.trace_id)).copied()
     }
+}
+
+/// Returns the `raft.retry` of the span at index `at`, if that is a request with one.
+fn retry_of<'a, S: SpanSet>(
+    assembly: &Assembly<'a, S>,
+    at: usize,
+    role: Role,
+) -> Option<S::View<'a>> {
+    // The mode of a retried read is on its last attempt.
+    let spans = assembly.traces();
+    if !matches!(role, Role::Read | Role::Write) || spans.view(at)?.has(Key::Mode) {
+        return None;
+    }
+
+    let mut children = assembly.children(at).iter().filter_map(|child| spans.view(*child));
+    children.find(|child| Role::from_span(*child) == Some(Role::Retry))
 }
 
 /// Whether the span at index `at`, or its last attempt, has `raft.store_id`.

@@ -70,6 +70,21 @@ impl Charges {
         self.sum_ns(|blame| blame.cause == charge.blame.cause)
     }
 
+    /// Returns one charge for each cause and place other than those of `main`, if it has `least_ns` nanoseconds.
+    pub(super) fn beside(mut self, main: &Charge, least_ns: u64) -> Vec<Charge> {
+        self.all.sort_by_key(|charge| Reverse(charge.ns));
+
+        let mut others: Vec<Charge> = Vec::new();
+        for charge in self.all.into_iter().filter(|it| !it.blame.is_same(&main.blame)) {
+            match others.iter_mut().find(|known| known.blame.is_same(&charge.blame)) {
+                Some(known) => known.ns = known.ns.saturating_add(charge.ns),
+                None => others.push(charge),
+            }
+        }
+        others.retain(|charge| charge.ns >= least_ns);
+        others
+    }
+
     /// Returns the main place of the cause with the most time, and the time of that whole cause.
     pub(super) fn largest(&self) -> Option<Charge> {
         let main = self.all.iter().min_by_key(|charge| {

@@ -6,11 +6,11 @@ use raftlens_model::internal::duration::write_duration;
 use super::evidence::on_store;
 use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::client_side::{
-    BACKOFF, READ_POOL, READ_POOL_BUSY, READ_POOL_FULL, SAFE_TS,
+    BACKOFF, PoolTask, READ_POOL, READ_POOL_BUSY, READ_POOL_FULL, SAFE_TS,
 };
 use crate::attribution::raft::facts::Facts;
 use crate::attribution::timeline::store::MIN_SLOW_NS;
-use crate::requests::explanation::{Explanation, Subject};
+use crate::requests::explanation::{Explanation, LONGEST_READ, Subject};
 use crate::results::cause::Cause;
 
 /// Explains a wait in a read pool, or a refusal, by the work that its threads had.
@@ -32,7 +32,11 @@ pub(super) fn read_pool_cause(facts: &Facts) -> Explanation {
         "" => format!("read pool wait{on}"),
         work => format!("read pool{on} busy with {work}"),
     };
-    let blame = Explanation::new(Cause::StoreQueue, sentence).on(facts.store).advising(help);
+    let mut blame = Explanation::new(Cause::StoreQueue, sentence).on(facts.store).advising(help);
+    if let Some(task) = &facts.pool_task {
+        blame.hot_region = task.region;
+        blame = blame.citing(describe_task(task));
+    }
     match facts.first_error() {
         Some(READ_POOL_FULL) => blame.citing("its queue was full, so the store refused the read"),
         Some(READ_POOL_BUSY) => {
@@ -40,6 +44,13 @@ pub(super) fn read_pool_cause(facts: &Facts) -> Explanation {
         }
         _ => blame,
     }
+}
+
+fn describe_task(task: &PoolTask) -> String {
+    let region = task.region.map(|region| format!(" of region {region}")).unwrap_or_default();
+    let trace = task.trace_id.map(|trace| format!(": trace {trace}")).unwrap_or_default();
+    let length = write_duration(task.length_ns);
+    format!("{LONGEST_READ} was one{region} that kept its thread for {length}{trace}")
 }
 
 /// Explains the attempt that a read pool or a safe-ts has refused.
@@ -85,8 +96,8 @@ pub(super) fn is_held_up_outside(read: &Attribution) -> bool {
     read.facts.is_retried() || queued_ns >= MIN_SLOW_NS && queued_ns > read.duration_ns / 2
 }
 
-/// Adds the sleeps of a read's client by their kind: to the line of its main `state`, if that is the backoff.
-pub(super) fn add_sleeps(facts: &Facts, state: Option<WaitState>, evidence: &mut Vec<String>) {
+/// Lists the sleeps of a read's client by their kind.
+pub(super) fn describe_sleeps(facts: &Facts) -> Option<String> {
     let mut kinds: Vec<(&str, u64)> = Vec::new();
     for sleep in facts.client_side_steps(BACKOFF) {
         match kinds.iter_mut().find(|(kind, _)| *kind == &*sleep.says) {
@@ -94,14 +105,8 @@ pub(super) fn add_sleeps(facts: &Facts, state: Option<WaitState>, evidence: &mut
             None => kinds.push((&sleep.says, sleep.ns)),
         }
     }
-    if kinds.is_empty() {
-        return;
-    }
 
     let parts = kinds.into_iter().map(|(kind, ns)| format!("{kind} {}", write_duration(ns)));
     let sleeps = Vec::from_iter(parts).join(", ");
-    match evidence.first_mut().filter(|_| state == Some(WaitState::Backoff)) {
-        Some(line) => *line += &format!(" ({sleeps})"),
-        None => evidence.push(format!("the client backed off: {sleeps}")),
-    }
+    (!sleeps.is_empty()).then(|| format!("the client backed off: {sleeps}"))
 }

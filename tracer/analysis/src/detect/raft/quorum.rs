@@ -28,6 +28,8 @@ use crate::stats::periods::{Period, length};
 /// A wait above this multiple of the median is slow, as whole reads are by default.
 pub(super) const SLOW_RATIO: u64 = 3;
 
+pub(crate) const HIBERNATION_HELP: &str = "a hibernating leader does not renew its lease: accept one ReadIndex after an idle period, or turn hibernation off (TiKV: `raftstore.hibernate-regions`)";
+
 /// Returns the times at which an ack can have ended `wait`: in its second half, and not after its end,
 /// give or take 5%. Any other ack is from a voter that the quorum did not depend on.
 fn ack_window(wait: &Period) -> Period {
@@ -139,6 +141,12 @@ pub(super) fn needless_quorum(read: &Attribution, context: &ReadBaseline) -> Opt
         ));
     }
     if !is_slow && matches!(reject, Some("lease_expire" | "no_lease")) {
+        if read.facts.has_hibernated {
+            let sentence = "lease expired because the region hibernated";
+            return Some(
+                Explanation::new(Cause::LeaseExpired, sentence).advising(HIBERNATION_HELP),
+            );
+        }
         return Some(Explanation::new(
             Cause::LeaseExpired,
             "lease expired, fell back to ReadIndex",

@@ -74,6 +74,12 @@ impl SpanContext {
         if request.facts.logged.is_some() {
             return request;
         }
+        if !request.retried.is_empty() {
+            let attempts = std::mem::take(&mut request.retried).into_iter();
+            request.retried = attempts.map(|attempt| self.complete(attempt)).collect();
+            request.join_attempts();
+            return request;
+        }
         request.facts.store = request.facts.store.or_else(|| self.timelines.store_of(&request));
 
         // An attempt gets its role and its mailbox wait when the Raft thread takes it.
@@ -113,7 +119,7 @@ impl SpanContext {
     /// Extends a read back to the client's call, if its request waited in the socket of a blocked
     /// node. The node's own spans start only after that wait.
     pub(crate) fn with_socket_wait(&self, read: &Attribution) -> Option<Attribution> {
-        let sent_ns = self.timelines.sent_ns(read)?;
+        let sent_ns = self.timelines.sent_ns(read).filter(|_| read.retried.is_empty())?;
         let waited_ns = read.start_ns.checked_sub(sent_ns)?;
         if self.timelines.store(read.facts.store?)?.occupied_ns(&(sent_ns..read.start_ns))
             <= waited_ns / 2
@@ -149,12 +155,13 @@ impl Surroundings {
     }
 
     pub(crate) fn add(&mut self, read: &Attribution) {
-        let facts = &read.facts;
-        if let Some(region) = facts.region
-            && facts.error_type.as_deref() == Some("leader_changed")
-        {
-            let longest = self.stepped_down.entry(region).or_default();
-            *longest = (*longest).max(read.duration_ns);
+        for attempt in read.attempts() {
+            if let Some(region) = attempt.facts.region
+                && attempt.facts.error_type.as_deref() == Some("leader_changed")
+            {
+                let longest = self.stepped_down.entry(region).or_default();
+                *longest = (*longest).max(attempt.duration_ns);
+            }
         }
     }
 
@@ -213,7 +220,15 @@ mod tests {
         };
         let share = Share { state: WaitState::Quorum, from_ns: at_ns - 10, to_ns: at_ns };
         let (root, trace_id, start_ns, duration_ns) = (0, TraceId(1), at_ns - 10, 10);
-        Attribution { root, trace_id, start_ns, duration_ns, shares: vec![share], facts }
+        Attribution {
+            root,
+            trace_id,
+            start_ns,
+            duration_ns,
+            shares: vec![share],
+            facts,
+            retried: Vec::new(),
+        }
     }
 
     #[test]

@@ -8,17 +8,20 @@ use std::collections::BTreeMap;
 use raftlens_model::WaitState;
 use raftlens_model::internal::duration::write_duration;
 
+use super::attempts::{Attempt, explain_retried};
 use super::charges::{Charge, Charges};
-use super::client_side::{add_sleeps, is_replaced_by, refusal_cause};
+use super::client_side::is_replaced_by;
 use super::links::blame_slow_links;
 use super::network::late_read_index;
+use super::parts::Parts;
 use super::quorum::{absent_voters, name_missing_voters, needless_quorum, silent_voters};
 use super::threads::mailbox_cause;
 use super::waits::{RaftWait, Reference, follow, is_followed};
-use super::walk::walk_back;
+use super::walk::{divide_wait, walk_back, walk_back_from_rejection, walk_back_from_wait};
 use crate::attribution::raft::attribution::{Attribution, Share};
 use crate::attribution::raft::errors::{STORAGE_ERROR, is_timeout, known_error};
 use crate::attribution::raft::facts::{Facts, RETRIED, ReadKind};
+use crate::attribution::timeline::store::LONG_NS;
 use crate::detect::raft::engine::engine_cause;
 use crate::detect::raft::evidence::{add_facts, on_store, store_or, time_in_state};
 use crate::detect::raft::failures::{CANCELLED, failure_cause, leader_error, was_slow};
@@ -35,12 +38,16 @@ pub struct ReadBaseline {
     pub quorum_ns: Option<u64>,
     /// The median latency of the successful reads of each kind, in nanoseconds.
     pub answered_ns: BTreeMap<ReadKind, u64>,
+    /// The same of those that met no recorded fault.
+    pub normal_ns: BTreeMap<ReadKind, u64>,
     /// Leaders, slow links and node activity over time.
     pub around: Surroundings,
 }
 
 /// Minimum number of quorum waits for their median to serve as a baseline.
 const MIN_QUORUM_WAITS: usize = 8;
+/// A wait of less than 1/N of its attempt gets no cause of its own.
+const MIN_PART_DIVISOR: u64 = 10;
 
 impl ReadBaseline {
     /// Returns the time that requests like `request` typically spend in `state`, in nanoseconds. It is
@@ -52,6 +59,13 @@ impl ReadBaseline {
             _ => None,
         }
         .unwrap_or(0)
+    }
+
+    /// Returns the latency of an attempt that meets no fault, in nanoseconds. One that failed should not have
+    /// taken any time.
+    pub(super) fn normal_ns(&self, attempt: &Attribution) -> u64 {
+        let median_ns = self.normal_ns.get(&attempt.facts.asked);
+        median_ns.copied().filter(|_| attempt.facts.error.is_none()).unwrap_or(0)
     }
 
     /// Adds the waits that only the spans outside a request's trace show: the fsyncs and applies of a
@@ -73,7 +87,7 @@ pub(crate) struct BaselineBuilder {
 
 impl BaselineBuilder {
     pub(crate) fn add(&mut self, read: &Attribution) {
-        let wait_ns = read.in_state_ns(WaitState::Quorum);
+        let wait_ns = read.last_attempt().in_state_ns(WaitState::Quorum);
         if wait_ns > 0 {
             self.quorum_waits_ns.push(wait_ns);
         }
@@ -96,6 +110,7 @@ impl BaselineBuilder {
             answered_ns: answered
                 .filter_map(|(asked, all)| Some((asked, lower_median(all)?)))
                 .collect(),
+            normal_ns: BTreeMap::new(),
             around: self.around,
         }
     }
@@ -109,28 +124,86 @@ impl BaselineBuilder {
 /// Explains the latency or the failure of a traced read or write, whose waits are
 /// [complete](ReadBaseline::complete).
 pub fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Explanation {
-    let facts = &read.facts;
-    let main = main_charge(read, context);
-    let state = main.as_ref().map(|charge| charge.state);
-    let wait_ns = state.map_or(0, |state| read.in_state_ns(state));
+    if read.retried.is_empty() {
+        return explain_attempt(Attempt::only(read), context);
+    }
+    explain_retried(read, context)
+}
 
-    // The first evidence is where the time went, and how the request ended.
-    let mut evidence = Vec::from_iter(state.map(|state| time_in_state(read, state, wait_ns)));
-    add_sleeps(facts, state, &mut evidence);
+/// Explains one attempt. The faults that had a smaller part of its time are in the result's `others`.
+pub(super) fn explain_attempt(attempt: Attempt<'_>, context: &ReadBaseline) -> Explanation {
+    let read = attempt.own;
+    let (main, further) = charges(read, context);
+    let state = main.as_ref().map(|charge| charge.state);
+
+    let charged_ns = further.iter().chain(&main).fold(0, |sum: u64, it| sum.saturating_add(it.ns));
+    let symptom = main.map_or_else(unknown, Charge::into_blame);
+
+    // One wait may have lasted through several faults.
+    let mut parts = Parts::default();
+    if let Some(state) = state.filter(|state| further.iter().all(|other| other.state != *state)) {
+        for (fault, period) in divide_wait(attempt, context, &symptom, state) {
+            let is_lost_message = symptom.cause.fault_kind() == Cause::QuorumNetwork;
+            if fault.is_some() || is_lost_message {
+                let slice = conclude(attempt, symptom.clone(), fault, Some(state), context);
+                parts.add(Explanation { period: Some(period.clone()), ..slice }, length(&period));
+            }
+        }
+    }
+
+    let blame = with_outcome(read, symptom, state, context);
+    let fault = walk_back(attempt, context, &blame, state);
+    let verdict = conclude(attempt, blame, fault, state, context);
+
+    // Each further wait has a cause of its own, unless that is the same fault.
+    for charge in further {
+        let (state, ns) = (charge.state, charge.ns);
+        let blame = charge.into_blame();
+        let fault = walk_back_from_wait(attempt, context, &blame, state);
+        if fault.is_none() && blame.is_scheduling() {
+            continue;
+        }
+
+        // A store that does not measure its mailbox has the backlog of a stall in its transit times.
+        let is_backlog = verdict.cause == Cause::RuntimeStall
+            && blame.cause.fault_kind() == Cause::QuorumNetwork
+            && !context.around.spans.timelines.is_self_accounting;
+        if is_backlog {
+            continue;
+        }
+        let other = conclude(attempt, blame, fault, Some(state), context);
+        if other.names_fault() {
+            parts.add(other, ns);
+        }
+    }
+
+    let lost_ns = read.duration_ns.saturating_sub(context.normal_ns(read));
+    parts.add_main(verdict, lost_ns.max(charged_ns));
+    parts.into_verdict().unwrap_or_else(unknown)
+}
+
+/// Explains why an attempt found no leader, if a recorded fault does.
+pub(super) fn explain_rejection(
+    attempt: Attempt<'_>,
+    context: &ReadBaseline,
+) -> Option<Explanation> {
+    let fault = walk_back_from_rejection(attempt, context)?;
+    Some(conclude(attempt, unknown(), Some(fault), None, context))
+}
+
+/// Replaces the verdict on the main wait of an attempt if its outcome says more.
+fn with_outcome(
+    read: &Attribution,
+    blame: Explanation,
+    state: Option<WaitState>,
+    context: &ReadBaseline,
+) -> Explanation {
+    let facts = &read.facts;
     let error = if facts.is_cancelled() { None } else { facts.error.as_ref() };
-    evidence.extend(error.map(|error| format!("failed with: {error}")));
-    // Only its text tells corruption from an I/O error, and a short report has only the first line.
-    if facts.error_type.as_deref() == Some(STORAGE_ERROR) {
-        evidence.reverse();
-    }
-    if facts.is_cancelled() {
-        evidence.push(format!("{CANCELLED} after {}", write_duration(read.duration_ns)));
-    }
 
     // Measured work on a store says more than a timeout, and an error more than a wait.
-    let blame = main.map_or_else(unknown, Charge::into_blame);
     let is_rejected = error.is_some_and(|error| !is_timeout(facts.error_type.as_deref(), error));
-    let mut blame = match (error, &facts.waits_in) {
+    match (error, &facts.waits_in) {
         _ if facts.is_cancelled() && !was_slow(read, context) => {
             Explanation::new(Cause::Refused, CANCELLED)
         }
@@ -138,24 +211,36 @@ pub fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Explanation
         (Some(error), _) => failure_cause(read, error, blame, context),
         (None, Some(open_span)) => unfinished_cause(read, open_span, state, blame, context),
         _ => blame,
-    };
+    }
+}
 
-    // All of that may be a consequence of a fault.
-    if let Some(fault) = walk_back(read, context, &blame, state)
-        && is_replaced_by(&blame, &fault)
-    {
+/// Returns the verdict on a wait in `state`: the `fault` behind its symptom, or else that, with the evidence.
+fn conclude(
+    attempt: Attempt<'_>,
+    mut blame: Explanation,
+    fault: Option<Explanation>,
+    state: Option<WaitState>,
+    context: &ReadBaseline,
+) -> Explanation {
+    let (read, facts) = (attempt.own, &attempt.own.facts);
+    let timelines = &context.around.spans.timelines;
+    let wait_ns = state.map_or(0, |state| read.in_state_ns(state));
+    let mut evidence = first_evidence(attempt, state, wait_ns);
+
+    if let Some(fault) = fault.filter(|fault| is_replaced_by(&blame, fault)) {
+        let outcome = &attempt.request.facts;
         let harm = format!(
             "this {} {}",
-            if error.is_some() { "failed" } else { "slow" },
+            if outcome.error.is_some() && !outcome.is_cancelled() { "failed" } else { "slow" },
             if facts.is_write() { "write" } else { "read" }
         );
         evidence.splice(..0, fault.chain.as_ref().map(|chain| chain.describe(&harm)));
         blame = fault;
     }
 
-    blame_slow_links(read, &context.around.spans.timelines, &mut blame);
+    blame_slow_links(read, timelines, &mut blame);
     if state == Some(WaitState::Quorum) {
-        name_missing_voters(read, &context.around.spans.timelines, &mut blame);
+        name_missing_voters(read, timelines, &mut blame);
     }
 
     let id = facts.specific_cause(blame.cause);
@@ -165,45 +250,71 @@ pub fn explain_traced(read: &Attribution, context: &ReadBaseline) -> Explanation
         evidence.clear();
     }
 
-    let timelines = &context.around.spans.timelines;
     Explanation {
         cause: id,
         label: id.as_str(),
         wait_state: state,
         wait_ns,
+        attempt: attempt.index,
         evidence,
         help: if blame.help.is_empty() { facts.advice(id) } else { blame.help },
         absent: absent_voters(read, timelines, &blame.awaited),
         silent_voters: silent_voters(read, timelines),
+        hot_region: blame.hot_region.filter(|_| timelines.has_several_regions()),
         ..blame
     }
 }
 
-/// Returns the cause with the most time above what is normal.
-fn main_charge(read: &Attribution, context: &ReadBaseline) -> Option<Charge> {
-    let (state, ns) = read.largest()?;
+/// Returns where the time of an attempt went, and how it ended.
+fn first_evidence(attempt: Attempt<'_>, state: Option<WaitState>, wait_ns: u64) -> Vec<String> {
+    if attempt.is_of_several() {
+        return attempt.evidence(state, wait_ns);
+    }
+
+    let (read, facts) = (attempt.own, &attempt.own.facts);
+    let mut evidence = Vec::from_iter(state.map(|state| time_in_state(read, state, wait_ns)));
+    if facts.is_cancelled() {
+        evidence.push(format!("{CANCELLED} after {}", write_duration(read.duration_ns)));
+        return evidence;
+    }
+
+    evidence.extend(facts.error.as_ref().map(|error| format!("failed with: {error}")));
+    // Only its text tells corruption from an I/O error, and a short report has only the first line.
+    if facts.error_type.as_deref() == Some(STORAGE_ERROR) {
+        evidence.reverse();
+    }
+    evidence
+}
+
+/// Returns the cause with the most time above what is normal, and the others that are long enough for a fault.
+fn charges(read: &Attribution, context: &ReadBaseline) -> (Option<Charge>, Vec<Charge>) {
+    let Some((state, ns)) = read.largest() else { return (None, Vec::new()) };
     if state == WaitState::Quorum
         && let Some(blame) = needless_quorum(read, context)
     {
-        return Some(Charge { blame, state, ns });
+        return (Some(Charge { blame, state, ns }), Vec::new());
     }
 
-    let largest = |reference| {
+    let against = |reference| {
         let mut charges = follow(read, context, reference);
         for (state, ns) in read
             .by_state()
-            .filter(|(state, ns)| *ns > read.duration_ns / 10 && !is_followed(*state))
+            .filter(|(state, ns)| *ns > read.duration_ns / MIN_PART_DIVISOR && !is_followed(*state))
         {
             charges.add(local_cause(read, state, context), state, ns);
         }
-        charges.largest()
+        charges
     };
 
+    let deviations = against(Reference::Normal);
+    if let Some(main) = deviations.largest().filter(|charge| charge.ns > read.duration_ns / 6) {
+        let further = deviations.beside(&main, LONG_NS.max(read.duration_ns / MIN_PART_DIVISOR));
+        return (Some(main), further);
+    }
+
     // Under a low threshold, a request is slow in which nothing deviated.
-    let deviation = largest(Reference::Normal).filter(|charge| charge.ns > read.duration_ns / 6);
-    deviation
-        .or_else(|| largest(Reference::Zero))
-        .or_else(|| Some(Charge { blame: unknown(), state, ns }))
+    let main = against(Reference::Zero).largest();
+    (Some(main.unwrap_or_else(|| Charge { blame: unknown(), state, ns })), Vec::new())
 }
 
 /// Explains a state that is no wait for Raft, unless the Raft thread of its store was blocked then.
@@ -307,16 +418,12 @@ fn still_waiting(facts: &Facts, open_span: &str) -> Explanation {
         .about(Subject::Span(stage.into()))
 }
 
-fn unknown() -> Explanation {
+pub(super) fn unknown() -> Explanation {
     Explanation::new(Cause::Unknown, "no recorded span accounts for the time")
 }
 
 fn state_cause(read: &Attribution, state: WaitState, context: &ReadBaseline) -> Explanation {
     let facts = &read.facts;
-    if let (WaitState::Backoff, Some(blame)) = (state, refusal_cause(facts)) {
-        return blame;
-    }
-
     let on = on_store(facts.store);
     match state {
         WaitState::EngineSnapshot => {

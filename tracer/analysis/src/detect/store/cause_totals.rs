@@ -42,6 +42,8 @@ impl CauseKey {
 pub(crate) struct CauseTotals {
     pub(crate) count: u64,
     pub(crate) failed: u64,
+    /// The number of further requests, which lost more time to another cause.
+    pub(crate) shared: u64,
     /// The number that had no response yet when they were recorded.
     pub(super) unfinished: u64,
     /// Their time above the median of their kind, in nanoseconds.
@@ -65,6 +67,8 @@ pub(crate) struct CauseTotals {
     pub(super) awaited: BTreeMap<i64, u64>,
     /// Those of them that showed no sign of life meanwhile.
     pub(super) absent: BTreeSet<i64>,
+    /// The excess time by the region whose reads filled a pool, in nanoseconds.
+    regions: BTreeMap<i64, u64>,
     /// The excess time by the confidence of the verdict, in nanoseconds.
     confidences: BTreeMap<Confidence, u64>,
     /// The dominant waits of the requests that only their latency made slow.
@@ -90,10 +94,10 @@ pub(crate) struct PlaceTotals {
 
 impl PlaceTotals {
     fn offer_example(&mut self, trace: TraceId, explanation: &Explanation) {
-        let best = &self.explanation;
-        if (explanation.confidence, shows_chain(explanation), explanation.wait_ns, trace)
-            > (best.confidence, shows_chain(best), best.wait_ns, self.example)
-        {
+        // A request that met no other fault shows this one best.
+        let rank =
+            |it: &Explanation| (it.confidence, it.is_only_cause(), shows_chain(it), it.wait_ns);
+        if (rank(explanation), trace) > (rank(&self.explanation), self.example) {
             self.example = trace;
             self.explanation.clone_from(explanation);
         }
@@ -113,7 +117,6 @@ impl CauseTotals {
         self.count += 1;
         self.unfinished += u64::from(read.facts.waits_in.is_some());
         self.failed += u64::from(read.facts.error.is_some());
-        self.excess_ns = self.excess_ns.saturating_add(excess_ns);
         if read.facts.error.is_some() {
             self.failed_excess_ns = self.failed_excess_ns.saturating_add(excess_ns);
         }
@@ -121,25 +124,61 @@ impl CauseTotals {
         if let Some(error) = read.facts.error_name().filter(|_| read.duration_ns < MIN_SLOW_NS) {
             self.add_refusals(error, 1);
         }
+        if is_listed {
+            self.traces.push(read.trace_id);
+        }
+
+        self.bursts.add(explanation.period_in(read));
+        self.add_time(read, explanation, excess_ns);
+    }
+
+    /// Adds the `excess_ns` nanoseconds that a request with another main cause lost to this one.
+    pub(super) fn add_shared(
+        &mut self,
+        read: &Attribution,
+        explanation: &Explanation,
+        excess_ns: u64,
+    ) {
+        self.shared += 1;
+        self.max_ns = self.max_ns.max(excess_ns);
+        self.bursts.add(explanation.wait_in(read));
+        self.add_time(read, explanation, excess_ns);
+
+        // Only a long wait is a cause of its own.
+        self.tail.add(explanation.cause, excess_ns, Some(MIN_SLOW_NS));
+    }
+
+    fn add_time(&mut self, read: &Attribution, explanation: &Explanation, excess_ns: u64) {
+        self.excess_ns = self.excess_ns.saturating_add(excess_ns);
+        if let Some(region) = explanation.hot_region
+            && (self.regions.len() < MAX_KINDS || self.regions.contains_key(&region))
+        {
+            add_to(&mut self.regions, region, excess_ns.max(1));
+        }
         for voter in &explanation.awaited {
             if self.awaited.len() < MAX_KINDS || self.awaited.contains_key(voter) {
                 *self.awaited.entry(*voter).or_default() += 1;
             }
         }
         self.absent.extend(explanation.absent.iter().filter(|it| self.awaited.contains_key(it)));
-        if is_listed {
-            self.traces.push(read.trace_id);
-        }
+
         // A slow link delays a request and its response alike.
-        for (state, ns) in read.by_state().filter(|(_, ns)| *ns > explanation.wait_ns / 2) {
+        let waited = explanation.attempt_in(read);
+        let is_own = |state| {
+            explanation.others.iter().all(|it| it.explanation.wait_state != Some(state))
+                || explanation.wait_state == Some(state)
+        };
+        for (state, ns) in
+            waited.by_state().filter(|(state, ns)| *ns > explanation.wait_ns / 2 && is_own(*state))
+        {
             if self.waits.len() < MAX_KINDS {
-                let total = self.waits.entry((state, WaitSite::new(read, state))).or_default();
+                let total = self.waits.entry((state, WaitSite::new(waited, state))).or_default();
                 *total = total.saturating_add(ns);
             }
         }
 
         if let Some(chain) = &explanation.chain {
-            self.chains.add(read, chain, explanation.at_fault.first());
+            self.chains.add(read, chain, explanation.at_fault.first(), excess_ns);
             for place in
                 explanation.at_fault.iter().take(MAX_KINDS.saturating_sub(self.recorded.len()))
             {
@@ -148,7 +187,6 @@ impl CauseTotals {
         }
 
         add_to(&mut self.confidences, explanation.confidence, excess_ns);
-        self.bursts.add(read.start_ns..read.end_ns());
         self.add_to_place(read, explanation, excess_ns);
     }
 
@@ -201,6 +239,7 @@ impl CauseTotals {
             Slowdown::Certain => self.tail.decide(),
             // CPU scheduling cannot imitate the size of a message.
             _ if explanation.subject == Some(Subject::LargeMessages) => self.tail.decide(),
+            _ if has_lost_message(read, explanation) => self.tail.decide(),
             Slowdown::Kept { threshold_ns } => {
                 self.tail.add(explanation.cause, read.duration_ns, Some(threshold_ns));
             }
@@ -231,6 +270,8 @@ impl CauseTotals {
     pub(crate) fn merge(&mut self, other: &CauseTotals) {
         self.count += other.count;
         self.failed += other.failed;
+        self.shared += other.shared;
+        other.regions.iter().for_each(|(region, ns)| add_to(&mut self.regions, *region, *ns));
         self.unfinished += other.unfinished;
         self.excess_ns = self.excess_ns.saturating_add(other.excess_ns);
         self.failed_excess_ns = self.failed_excess_ns.saturating_add(other.failed_excess_ns);
@@ -272,8 +313,15 @@ impl CauseTotals {
     /// nanoseconds.
     pub(super) fn mean_excess_ns(&self) -> u64 {
         let slow_ns = self.excess_ns.saturating_sub(self.failed_excess_ns);
-        (slow_ns / (self.count - self.failed).max(1))
+        (slow_ns / (self.count + self.shared - self.failed).max(1))
             .max(self.failed_excess_ns / self.failed.max(1))
+    }
+
+    /// Returns the region whose reads filled a pool for over half of the time.
+    pub(super) fn hot_region(&self) -> Option<i64> {
+        let all_ns = self.regions.values().fold(0, |sum: u64, ns| sum.saturating_add(*ns));
+        let (region, ns) = self.regions.iter().max_by_key(|(_, ns)| **ns)?;
+        (*ns > all_ns.max(self.excess_ns) / 2).then_some(*region)
     }
 
     /// Whether the cause is more than the ordinary latency tail.
@@ -338,12 +386,12 @@ impl CauseTotals {
     /// Returns the most frequent error of the requests that were refused at once, if they are at least half of all.
     pub(super) fn exit(&self) -> Option<String> {
         let (error, _) = self.refusals.iter().max_by_key(|(_, requests)| **requests)?;
-        (self.refusals.values().sum::<u64>() * 2 >= self.count).then(|| error.clone())
+        (self.refusals.values().sum::<u64>() * 2 >= self.count + self.shared).then(|| error.clone())
     }
 
     /// Returns the wait that the cause made long. A request that was refused at once has only normal ones.
     pub(super) fn explained_wait(&self) -> Option<WaitState> {
-        if self.refusals.values().sum::<u64>() == self.count {
+        if self.refusals.values().sum::<u64>() == self.count + self.shared {
             return None;
         }
         self.main_waits().first().map(|(state, _)| *state)
@@ -368,4 +416,12 @@ fn shows_chain(explanation: &Explanation) -> bool {
 fn add_to<K: Ord>(sums: &mut BTreeMap<K, u64>, key: K, value: u64) {
     let sum = sums.entry(key).or_default();
     *sum = sum.saturating_add(value);
+}
+
+/// Whether the leader has a span of a read's ReadIndex, and its response never came. CPU scheduling only delays one.
+fn has_lost_message(read: &Attribution, explanation: &Explanation) -> bool {
+    explanation.cause == Cause::ReadIndexLate
+        && explanation.wait_state == Some(WaitState::NoAnswer)
+        && !read.last_attempt().facts.read_index_requests_ns.is_empty()
+        && read.duration_ns >= LONG_NS
 }

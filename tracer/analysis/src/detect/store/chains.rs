@@ -28,6 +28,8 @@ struct Harm {
     place: Option<Place>,
     failed: u64,
     slow: u64,
+    /// The time that they lost, in nanoseconds.
+    lost_ns: u64,
     /// Whether it occurred more than once, and whether those occurrences read differently.
     is_repeated: bool,
     has_varied: bool,
@@ -36,7 +38,10 @@ struct Harm {
 impl Harm {
     fn rank(&self) -> impl Ord + use<> {
         let fault = &self.chain.fault;
-        (self.failed + self.slow, length(&fault.period), fault.period.start, fault.store)
+
+        // A failure counts as much as a second, so that the rejections of an outage outweigh its few waits.
+        let harm_ns = self.lost_ns.saturating_add(self.failed.saturating_mul(1_000_000_000));
+        (harm_ns, self.failed + self.slow, length(&fault.period), fault.period.start, fault.store)
     }
 
     /// Whether both have one fault and the same consequences. The length of a fault may vary.
@@ -53,6 +58,7 @@ impl Harm {
     fn join(&mut self, other: &Harm) {
         self.failed += other.failed;
         self.slow += other.slow;
+        self.lost_ns = self.lost_ns.saturating_add(other.lost_ns);
 
         let (known, new) = (&self.chain.fault, &other.chain.fault);
 
@@ -69,8 +75,14 @@ impl Harm {
 }
 
 impl Chains {
-    /// Adds a request, whose main place at fault is `place`.
-    pub(super) fn add(&mut self, request: &Attribution, chain: &Chain, place: Option<&Place>) {
+    /// Adds a request, whose main place at fault is `place`, and which lost `lost_ns` nanoseconds there.
+    pub(super) fn add(
+        &mut self,
+        request: &Attribution,
+        chain: &Chain,
+        place: Option<&Place>,
+        lost_ns: u64,
+    ) {
         self.requests += 1;
         self.causes.extend(chain.causes());
 
@@ -80,6 +92,7 @@ impl Chains {
             place: place.cloned(),
             failed,
             slow: 1 - failed,
+            lost_ns,
             is_repeated: false,
             has_varied: false,
         });
@@ -121,7 +134,7 @@ impl Chains {
         self.causes.iter().copied()
     }
 
-    /// Returns the chain that harmed the most requests in one line. The cause has `all` of them.
+    /// Returns the chain that did the most harm in one line. The cause has `all` of them.
     pub(super) fn describe(&self, noun: &str, all: u64) -> Option<String> {
         if !self.covers(all) {
             return None;

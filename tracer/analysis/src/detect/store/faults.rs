@@ -5,8 +5,8 @@
 //! views of the same place, as apply lag is to the leader and to a follower.
 //!
 //! An episode that is tiny beside the largest one of its cause is no part of that fault, unless it has the
-//! same place and time. So noise changes neither the places nor the period of a fault. Tiny episodes in
-//! other places can be a fault of their own. What is left has no finding.
+//! same place and time. So noise changes neither the places nor the period of a fault. Tiny episodes whose
+//! cause a store has recorded are faults of their own. What is left has no finding.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -18,6 +18,7 @@ use super::episodes::{CONCURRENT_NS, Episode, FaultKey};
 use super::read_totals::ReadTotals;
 use crate::requests::explanation::Subject;
 use crate::results::cause::Cause;
+use crate::results::confidence::Confidence;
 use crate::results::place::Place;
 use crate::stats::periods::{self, Period, overlap, touching, widened};
 
@@ -101,14 +102,21 @@ impl<'a> FaultGroup<'a> {
         !touching(&self.periods, &widened(period, gap_ns)).is_empty()
     }
 
+    /// Whether it is doubtful or tiny beside another group, as a thread is that waits for one without a CPU.
+    fn may_be_symptom_of(&self, other: &FaultGroup<'_>) -> bool {
+        self.totals.confidence() == Confidence::Possible
+            || self.totals.excess_ns < other.totals.excess_ns / TINY_EXCESS_DIVISOR
+    }
+
     fn is_same_fault(&self, other: &FaultGroup<'_>) -> bool {
         let is_within = |gap_ns| other.periods.iter().any(|it| self.is_near(it, gap_ns));
 
-        // Each error is a fault of its own, and so is each reason of a holdup, unless two occur together.
+        // Each error is a fault of its own, and so is each reason of a holdup, unless it is a symptom of another.
         if self.mechanism != other.mechanism {
             let is_refusal = self.cause == Cause::Refused;
             let are_recorded = self.mechanism.is_some() && other.mechanism.is_some();
-            if is_refusal || are_recorded && !is_within(CONCURRENT_NS) {
+            let is_symptom = self.may_be_symptom_of(other) || other.may_be_symptom_of(self);
+            if is_refusal || are_recorded && !(is_symptom && is_within(CONCURRENT_NS)) {
                 return false;
             }
         }
@@ -169,10 +177,10 @@ impl<'a> Faults<'a> {
         let (large, tiny) = split_tiny(episodes);
 
         // The cause stands out, so its largest fault does too. Any other must show that itself.
-        let (first, mut causes) = (self.faults.len(), Vec::new());
+        let mut causes = Vec::new();
         for fault in connect(group(large)) {
             let is_largest = fault.iter().any(|it| !causes.contains(&it.cause));
-            if is_largest || stands_out(&fault) {
+            if is_largest || stands_out(&fault) || is_recorded(&fault) {
                 causes.extend(fault.iter().map(|it| it.cause));
                 self.faults.push(fault);
             } else {
@@ -180,20 +188,9 @@ impl<'a> Faults<'a> {
             }
         }
 
-        let mut elsewhere = Vec::new();
-        for group in group(tiny) {
-            let mut known = self.faults[first..].iter().flatten();
-            if known.any(|it| it.cause == group.cause && it.shares_link(&group)) {
-                self.noise.absorb(&group.totals);
-            } else {
-                elsewhere.push(group);
-            }
-        }
-
         // Only a recorded state makes a fault of what is that small.
-        for fault in connect(elsewhere) {
-            let is_recorded = fault.iter().any(|it| it.totals.chains.covers(it.totals.count));
-            if is_recorded && stands_out(&fault) {
+        for fault in connect(group(tiny)) {
+            if is_recorded(&fault) {
                 self.faults.push(fault);
             } else {
                 self.add_noise(&fault);
@@ -270,6 +267,11 @@ fn connect(groups: Vec<FaultGroup<'_>>) -> Vec<Vec<FaultGroup<'_>>> {
     };
     faults.sort_by_key(|fault| Reverse(excess_ns(fault)));
     faults
+}
+
+/// Whether a store has recorded the state that most requests of any group waited for.
+fn is_recorded(fault: &[FaultGroup<'_>]) -> bool {
+    fault.iter().any(|it| it.totals.chains.covers(it.totals.count + it.totals.shared))
 }
 
 /// Whether a fault is more than the ordinary latency tail, by its requests or by the spans of its store.

@@ -94,15 +94,16 @@ pub(crate) fn findings(reads: &ReadTotals, writes: &ReadTotals) -> Vec<Finding> 
     findings
 }
 
-/// Returns the wait in which the slow requests without a finding spent the most time.
-pub(crate) fn largest_unexplained(reads: &ReadTotals, writes: &ReadTotals) -> Option<LargestStep> {
+/// Returns the wait in which the slow requests without a finding spent the most time, and the number of
+/// requests with a finding that lost time without one too.
+pub(crate) fn unexplained(reads: &ReadTotals, writes: &ReadTotals) -> (Option<LargestStep>, u64) {
     let Faults { faults, noise: mut tail } = faults([reads, writes]);
     for group in faults.iter().flatten().filter(|group| group.cause == Cause::Unknown) {
         tail.merge(&group.totals);
     }
 
-    let name = tail.longest_wait()?;
-    Some(LargestStep { name, has_most: tail.is_mostly_one_wait() })
+    let has_most = tail.is_mostly_one_wait();
+    (tail.longest_wait().map(|name| LargestStep { name, has_most }), tail.shared)
 }
 
 /// Moves the fault that deposed a leader before the requests that were still sent to that leader. Those go
@@ -225,12 +226,13 @@ fn finding(
 ) -> Option<Finding> {
     let FindingFault { cause, mut parts, cut_links } = fault;
     let key = CauseKey::traced(cause);
-    let counted = parts.iter().map(|part| count(part.totals.count, part.noun));
+    let counted = parts.iter().map(|it| count(it.totals.count + it.totals.shared, it.noun));
     let counted = counted.collect::<Vec<_>>().join(" and ");
 
     // The chain is that of the reads if they have one.
-    let chain =
-        parts.iter().find_map(|part| part.totals.chains.describe(part.noun, part.totals.count));
+    let chain = parts.iter().find_map(|part| {
+        part.totals.chains.describe(part.noun, part.totals.count + part.totals.shared)
+    });
 
     // The first part provides the example, which should show a caller if the finding names any,
     // and a read that met the consequences of the fault.
@@ -251,7 +253,10 @@ fn finding(
         at_fault.retain(|place| cut_links.contains(place));
     }
 
-    let headline = headline::headline(cause, &places, &at_fault);
+    let mut headline = headline::headline(cause, &places, &at_fault);
+    if let Some(region) = totals.hot_region() {
+        headline += &format!(" of region {region}");
+    }
 
     let mut finding = Finding::from_cause(key.cause, headline, totals.confidence());
     let mut details = StoreDetails { callers, ..StoreDetails::default() };
@@ -303,7 +308,8 @@ fn finding(
     finding.impact.harm_ns = totals.excess_ns.saturating_add(shortfall_ns);
     finding.impact.share = (totals.excess_ns as f64 / all_excess_ns.max(1.0)).min(1.0);
     finding.impact.affected = totals.count;
-    finding.impact.row = Some(CauseRow::new(totals.count, totals.failed, totals.excess_ns));
+    let row = CauseRow::new(totals.count, totals.failed, totals.excess_ns);
+    finding.impact.row = Some(CauseRow { shared_requests: totals.shared, ..row });
     let total = |value: fn(&ReadTotals) -> usize| {
         parts.iter().map(|part| value(part.all) as u64).sum::<u64>()
     };

@@ -18,11 +18,17 @@ pub(super) fn add(
     let (facts, period) = (&request.facts, request.start_ns..request.end_ns());
     let judged = verdict.map(|verdict| Judged::new(verdict.label, facts.logged.is_some()));
     history.add_request(judged, &period, request.trace_id, facts.error_name());
-    history.add_round(request, quorum);
+    history.add_round(request.last_attempt(), quorum);
 
-    let Some((verdict, judged)) = verdict.zip(judged) else { return };
-    let wait =
-        verdict.wait_state.and_then(|state| request.longest_interval(state)).unwrap_or(period);
+    let Some(verdict) = verdict else { return };
+    for cause in [verdict].into_iter().chain(verdict.others.iter().map(|it| &it.explanation)) {
+        add_wait(history, request, cause);
+    }
+}
+
+fn add_wait(history: &mut History, request: &Attribution, verdict: &Explanation) {
+    let (facts, wait) = (&verdict.attempt_in(request).facts, verdict.wait_in(request));
+    let judged = Judged::new(verdict.label, facts.logged.is_some());
 
     for place in &verdict.at_fault {
         if let Some(period) = period_of_fault(verdict, place, &wait) {

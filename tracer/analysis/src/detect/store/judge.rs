@@ -38,7 +38,7 @@ use crate::detect::store::read_totals::{Limit, ReadTotals};
 use crate::detect::store::tail::{Runs, Slowdown};
 use crate::prepare::wanted::{SLOWEST_PER_GROUP, TraceIds, Wanted};
 use crate::requests::explanation::Explanation;
-use crate::requests::request::{Class, InStore, Request};
+use crate::requests::request::{Class, Election, InStore, Request};
 use crate::results::budget::Population;
 use crate::results::confidence::Confidence;
 use crate::stats::bursts::BURST_GAP_NS;
@@ -276,6 +276,8 @@ impl ReadJudge {
         self.totals.modes.add(block.iter().map(|pending| &pending.read));
         let outside_faults = self.set_medians(&block, &context);
         self.set_limits();
+        let medians = self.kinds.iter().filter_map(|(asked, kind)| Some((*asked, kind.median_ns?)));
+        context.normal_ns = medians.collect();
         if self.threshold_ns.is_none() {
             let limits = &self.totals.limits;
             let reads = outside_faults
@@ -322,6 +324,7 @@ impl ReadJudge {
         needed.extend(
             totals.groups().iter().flat_map(|(_, group)| group.slowest_traces(SLOWEST_PER_GROUP)),
         );
+        needed.extend(totals.missed_writes.traces());
         needed.extend(totals.requests.iter().rev().take(RECENT).map(|request| request.trace_id));
 
         thin(&mut totals.requests, wanted, needed);
@@ -350,6 +353,7 @@ impl ReadJudge {
             (class, explanation) = (Class::Normal, None);
         }
         context.around.spans.forget(read);
+        self.totals.missed_writes.add(read, pending.span, &context.around.spans.timelines);
         context.around.logs.forget(read.trace_id);
 
         if read.facts.logged.is_some() && read.facts.mode.as_deref() == Some(EVENT) {
@@ -383,7 +387,7 @@ impl ReadJudge {
             super::history::add(
                 history,
                 read,
-                context.around.spans.timelines.quorum_of(read),
+                context.around.spans.timelines.quorum_of(read.last_attempt()),
                 verdict,
             );
         }
@@ -654,7 +658,7 @@ fn bytes_of(read: &Attribution) -> usize {
     let lists = size_of_val(&facts.acks[..])
         + size_of_val(&facts.read_index_requests_ns[..])
         + size_of_val(&facts.hop_stays[..]);
-    size_of::<Pending>() + TEXTS + shares + lists
+    size_of::<Pending>() + TEXTS + shares + lists + read.retried.iter().map(bytes_of).sum::<usize>()
 }
 
 /// Whether a flight recorder stored the verdict, knowing only one process and a few kept reads.
@@ -670,9 +674,16 @@ fn retained(pending: &Pending, context: &ReadBaseline) -> Request {
     let request =
         Request::new((read.trace_id, pending.span), population, read.start_ns, read.duration_ns);
 
+    let timelines = &context.around.spans.timelines;
+    let has_failure = read.attempts().iter().any(|attempt| !attempt.facts.is_answered());
+    let period = read.start_ns..read.end_ns();
+    let elections = has_failure.then(|| timelines.won_elections(read.facts.region, &period));
+
     let in_store = InStore {
         leaders: read.facts.region.map(|region| context.around.leaders(region, read.end_ns())),
-        quorum: context.around.spans.timelines.quorum_of(&read).cloned(),
+        quorums: timelines.quorums_of(&read),
+        elections: elections.into_iter().flatten().map(Election::from).collect(),
+        missed_write: None,
         logged_leader: context.around.logs.leader(&read),
         waits: read,
     };

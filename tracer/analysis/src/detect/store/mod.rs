@@ -10,6 +10,7 @@ pub(crate) mod findings;
 mod headline;
 mod history;
 pub(crate) mod judge;
+pub(crate) mod missed_writes;
 mod norms;
 mod outages;
 pub(crate) mod placement;

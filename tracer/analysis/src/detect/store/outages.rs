@@ -69,7 +69,7 @@ pub(super) fn add(findings: &mut Vec<Finding>, all: &[Outage]) {
 /// Whether an outage comes before a finding, although no traced request may show its cost.
 fn outweighs(outage: &Outage, other: &Finding) -> bool {
     let (length_ns, impact) = (length(&outage.fault.period), &other.impact);
-    if impact.affected == 0 {
+    if impact.row.is_none() && impact.affected == 0 {
         return other.windows_ns.iter().all(|window| length(window) < length_ns / 2);
     }
 
@@ -82,7 +82,7 @@ fn outweighs(outage: &Outage, other: &Finding) -> bool {
     // mean delay, and that of an outage is half its length.
     let windows_ns = other.windows_ns.iter().map(length).fold(0, u64::saturating_add);
     let lasted_ns = windows_ns.min(impact.excess_ns);
-    let cost = u128::from(lasted_ns) * u128::from(impact.excess_ns / impact.affected);
+    let cost = u128::from(lasted_ns) * u128::from(impact.excess_ns / impact.affected.max(1));
     outage.was_leader && impact.max_ns < length_ns && cost < u128::from(length_ns).pow(2) / 2
 }
 

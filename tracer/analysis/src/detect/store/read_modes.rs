@@ -9,6 +9,7 @@ use raftlens_model::{ArcStr, WaitState};
 use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::client_side::STALE_READ;
 use crate::attribution::raft::facts::{Facts, RETRIED};
+use crate::detect::raft::quorum::HIBERNATION_HELP;
 use crate::results::cause::Cause;
 use crate::results::figures::count;
 use crate::results::read_modes::{LeaseMisses, ReadModeRow};
@@ -129,6 +130,8 @@ pub(crate) struct ReadModes {
     rounds: Sketch,
     /// For each read that found it expired, the time since its peer had last served a read.
     idle: Sketch,
+    /// The number of those whose region had hibernated.
+    hibernated: u64,
 }
 
 impl ReadModes {
@@ -159,6 +162,7 @@ impl ReadModes {
 
         ends_ns.values_mut().for_each(|ends_ns| ends_ns.sort_unstable());
         for read in expired {
+            self.hibernated += u64::from(read.facts.has_hibernated);
             if read.facts.mode.as_deref() == Some("read_index") {
                 self.rounds.add(read.in_state_ns(WaitState::Quorum));
             }
@@ -200,6 +204,10 @@ impl ReadModes {
         let subject =
             format!("{reads} of the {} that could use the lease", count(missed + used, "read"));
         let (reason, help) = match miss {
+            Miss::Expired if self.hibernated > reads / 2 => (
+                format!("found it expired, {} because the region hibernated", self.hibernated),
+                HIBERNATION_HELP.to_owned(),
+            ),
             Miss::Expired => (self.why_expired(), self.expiry_advice()),
             Miss::Suspect => {
                 ("found it suspect".to_owned(), Cause::LeaseSuspect.next_step().to_owned())

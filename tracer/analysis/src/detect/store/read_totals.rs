@@ -13,6 +13,7 @@ use raftlens_model::{TraceId, WaitState};
 
 use super::episodes::{Episodes, FaultKey};
 use super::judge::Pending;
+use super::missed_writes::Candidates;
 use super::norms::{Norms, Series};
 use super::placement::{self, Placement};
 use super::read_modes::ReadModes;
@@ -32,7 +33,7 @@ use crate::detect::store::extend_range;
 use crate::detect::store::process_totals::ProcessTotals;
 use crate::detect::store::tail::{Runs, Slowdown};
 use crate::detect::store::wait_totals::WaitTotals;
-use crate::requests::explanation::Explanation;
+use crate::requests::explanation::{Explanation, OtherCause};
 use crate::requests::request::Request;
 use crate::results::budget::{Budget, Population};
 use crate::results::cause::Cause;
@@ -124,6 +125,8 @@ pub struct ReadTotals {
     pub(crate) load: Load,
     /// What the recorders of the input had no room for.
     pub(crate) dropped: Dropped,
+    /// The reads that may have missed a write.
+    pub(crate) missed_writes: Candidates,
     /// The times in which a store served nothing.
     pub(super) outages: Vec<Outage>,
     /// The history of the stores, with their writes too.
@@ -190,7 +193,7 @@ impl ReadTotals {
         let kind = self.kinds.entry(read.facts.asked).or_default();
         kind.durations.add(read.duration_ns);
         kind.failed += u64::from(read.facts.error.is_some());
-        self.shared_rounds.add(&read.facts);
+        self.shared_rounds.add(&read.last_attempt().facts);
         for ((_, ns), times) in read.by_state().zip(&mut self.states).filter(|((_, ns), _)| *ns > 0)
         {
             times.add(ns);
@@ -223,15 +226,39 @@ impl ReadTotals {
         self.slow.add(read);
         self.waits.add(read, true);
 
+        // Its main cause keeps at least as much as any other.
+        let mut rest_ns = excess_ns;
+        for OtherCause { explanation: other, lost_ns } in &explanation.others {
+            let lost_ns = (*lost_ns).min(rest_ns / 2);
+            rest_ns -= lost_ns;
+
+            self.causes
+                .entry(CauseKey::traced(other.cause))
+                .or_default()
+                .add_shared(read, other, lost_ns);
+            self.episode(read, other).add_shared(read, other, lost_ns);
+        }
+
         let key = CauseKey { cause: explanation.cause, is_logged: read.facts.logged.is_some() };
         let cause = self.causes.entry(key).or_default();
         let is_listed = self.keeps_requests || cause.traces.len() < MAX_TRACES;
-        cause.add(read, explanation, excess_ns, is_listed);
+        cause.add(read, explanation, rest_ns, is_listed);
         cause.test(read, explanation, slowdown);
         if key.is_logged {
             return;
         }
 
+        let episode = self.episode(read, explanation);
+        episode.add(read, explanation, rest_ns, is_listed);
+        episode.test(read, explanation, slowdown);
+        episode.intervals.clear();
+        if let Some(caller) = &pending.caller {
+            episode.add_caller(caller, 1);
+        }
+    }
+
+    /// Returns the totals of the fault and the time that a verdict on a traced read belongs to.
+    fn episode(&mut self, read: &Attribution, explanation: &Explanation) -> &mut CauseTotals {
         let mut key = FaultKey {
             cause: explanation.cause,
             main_place: explanation.at_fault.first().cloned(),
@@ -240,14 +267,7 @@ impl ReadTotals {
         if self.episodes.len() >= MAX_KINDS && !self.episodes.contains_key(&key) {
             (key.main_place, key.mechanism) = (None, None);
         }
-        let episode =
-            self.episodes.entry(key).or_default().totals_for(read.start_ns..read.end_ns());
-        episode.add(read, explanation, excess_ns, is_listed);
-        episode.test(read, explanation, slowdown);
-        episode.intervals.clear();
-        if let Some(caller) = &pending.caller {
-            episode.add_caller(caller, 1);
-        }
+        self.episodes.entry(key).or_default().totals_for(explanation.period_in(read))
     }
 
     /// Adds a slow or failed read to its group, or an event that stands in for one.

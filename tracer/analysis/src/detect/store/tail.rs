@@ -4,7 +4,7 @@
 //! Such a read looks like one behind a slow link or a slow voter, so its verdict alone is no finding.
 //! A cause stands out if any of these holds:
 //!
-//! - CPU scheduling cannot imitate it: a failure, a retry, or an event of the protocol or the engine.
+//! - CPU scheduling cannot imitate it: a failure, a retry, a lost message, or an event of the protocol or the engine.
 //! - One of its reads is extreme: 20 times the median and 50 ms, or 100 ms above the median.
 //! - Its reads are slower than a tail allows. As in `services/select/outliers.rs`, the null hypothesis
 //!   is a Pareto tail with index 1, in which one in `w` slow reads exceeds `w` times the threshold.

@@ -34,7 +34,13 @@ pub(crate) enum WaitSite {
 impl WaitSite {
     /// Returns the place at which `read` waited in `state`.
     pub(crate) fn new(read: &Attribution, state: WaitState) -> WaitSite {
-        let facts = &read.facts;
+        // No store has a request between two attempts.
+        if state == WaitState::Backoff && !read.retried.is_empty() {
+            return WaitSite::Unknown;
+        }
+
+        let longest = read.retried.iter().max_by_key(|attempt| attempt.in_state_ns(state));
+        let facts = &longest.unwrap_or(read).facts;
         match (extensions::logs().wait_place(facts, state), state, facts.store, facts.leader) {
             (Some(node), ..) if extensions::logs().is_storage_call(facts, state) => {
                 WaitSite::Client(node)
@@ -109,8 +115,32 @@ impl WaitTotals {
     pub(crate) fn add(&mut self, read: &Attribution, is_slow: bool) {
         let (kind, group) = (read.facts.asked, usize::from(is_slow));
         self.requests.entry(kind).or_default()[group] += 1;
-        for (state, ns) in read.by_state().filter(|(_, ns)| *ns > 0) {
-            let mut key = (kind, state, WaitSite::new(read, state));
+        if read.retried.is_empty() {
+            return self.add_waits(kind, group, waits(read));
+        }
+
+        // Each attempt waits on its own store, and the request counts once there.
+        let mut all = BTreeMap::from_iter(
+            read.by_state()
+                .filter(|(_, ns)| *ns > 0)
+                .map(|(state, ns)| ((state, WaitSite::Unknown), ns)),
+        );
+        for (state, site, ns) in read.retried.iter().flat_map(waits) {
+            all.entry((state, WaitSite::Unknown)).and_modify(|rest_ns| *rest_ns -= ns);
+            *all.entry((state, site)).or_default() += ns;
+        }
+        all.retain(|_, ns| *ns > 0);
+        self.add_waits(kind, group, all.into_iter().map(|((state, site), ns)| (state, site, ns)));
+    }
+
+    fn add_waits(
+        &mut self,
+        kind: ReadKind,
+        group: usize,
+        waits: impl Iterator<Item = (WaitState, WaitSite, u64)>,
+    ) {
+        for (state, site, ns) in waits {
+            let mut key = (kind, state, site);
             if self.sums.len() >= MAX_SUMS && !self.sums.contains_key(&key) {
                 key.2 = WaitSite::Unknown;
             }
@@ -194,6 +224,12 @@ impl WaitTotals {
         };
         rows.into_iter().map(row).collect()
     }
+}
+
+/// Iterates over the wait states of one attempt, each with its place and its nanoseconds.
+fn waits(attempt: &Attribution) -> impl Iterator<Item = (WaitState, WaitSite, u64)> {
+    let entered = attempt.by_state().filter(|(_, ns)| *ns > 0);
+    entered.map(|(state, ns)| (state, WaitSite::new(attempt, state), ns))
 }
 
 /// Scales the excess time of each wait state's places so that it adds up to that of the state. The

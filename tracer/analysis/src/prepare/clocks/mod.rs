@@ -219,6 +219,36 @@ impl Clocks {
         self.ordered_pairs().into_iter().map(pair).collect()
     }
 
+    /// Whether any message arrived before it was sent.
+    pub(crate) fn is_skewed(&self) -> bool {
+        self.offsets.iter().any(|offset| *offset != 0)
+            || !self.contradictory.is_empty()
+            || !self.moved.is_empty()
+    }
+
+    /// Returns the most by which the corrected clock of a store can be ahead of that of another, in
+    /// nanoseconds. It is `None` if no message bounds that, or if any offset has jumped: the corrections of
+    /// all nodes depend on each other.
+    pub(crate) fn max_lead_ns(&self, store: i64, against: i64) -> Option<u64> {
+        if !self.moved.is_empty() || !self.contradictory.is_empty() {
+            return None;
+        }
+
+        let [store, against] = [store, against].map(|id| format!("store {id}"));
+        let pairs = self.pairs();
+        let pair = pairs.iter().find(|it| {
+            [&it.node, &it.against].iter().all(|name| [&store, &against].contains(name))
+        })?;
+
+        let ahead_ns = pair.ahead_ns?;
+        let lead_ns = if pair.node == store {
+            pair.interval.at_most_ns?.saturating_sub(ahead_ns)
+        } else {
+            ahead_ns.saturating_sub(pair.interval.at_least_ns?)
+        };
+        u64::try_from(lead_ns).ok()
+    }
+
     /// Returns the reference and the other node of each pair. A store that appears late has a high
     /// number, so stores are ordered by their IDs instead.
     fn ordered_pairs(&self) -> Vec<(usize, usize)> {

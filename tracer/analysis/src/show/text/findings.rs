@@ -4,6 +4,8 @@ use raftlens_model::internal::duration::write_duration as duration;
 
 use super::{causes, is_brief_evidence};
 use crate::analysis::breakdown::CauseSearch;
+use crate::requests::explanation::LONGEST_READ;
+use crate::results::cause::Cause;
 use crate::results::figures::count;
 use crate::results::finding::{Basis, Finding, FindingTable, Novelty};
 use crate::show::document::Align::{Left, Right};
@@ -86,8 +88,14 @@ pub fn block(document: &mut Document, finding: &Finding, has_table: bool) {
         document.detail(details(finding).join("; "));
     }
 
+    let names_read = finding.evidence.iter().any(|line| line.contains(LONGEST_READ));
     for (rank, line) in evidence.enumerate() {
-        let is_brief = if finding.cause.is_some() { rank == 0 } else { is_brief_evidence(line) };
+        let is_brief = match finding.cause {
+            Some(Cause::LinearizabilityViolation) => true,
+            Some(Cause::StoreQueue) if names_read => line.contains(LONGEST_READ),
+            Some(_) => rank == 0,
+            None => is_brief_evidence(line),
+        };
         if is_brief || document.is_verbose() {
             document.item(line);
         }

@@ -4,6 +4,7 @@ use raftlens_model::internal::duration::write_duration as duration;
 
 use super::{Text, budget, causes, details, findings, read_modes};
 use crate::analysis::{Budget, CauseTable, Finding, Section, ShareOf};
+use crate::results::cause::Cause;
 use crate::results::figures::count;
 use crate::results::parts::joined_rows;
 use crate::results::tables::GroupBy;
@@ -16,8 +17,19 @@ impl Text<'_> {
         if budgets.is_empty() {
             return;
         }
-        let has_table = self.opening(document, &budgets, found);
-        findings::blocks(document, found, options.top, has_table);
+
+        // A wrong result comes before the delays.
+        let is_violation = |it: &&Finding| it.cause == Some(Cause::LinearizabilityViolation);
+        let (violations, found): (Vec<&Finding>, Vec<&Finding>) =
+            found.iter().copied().partition(is_violation);
+        budget::summary(document, &budgets);
+        for violation in violations {
+            findings::block(document, violation, false);
+            document.blank();
+        }
+
+        let has_table = self.opening(document, &budgets, &found);
+        findings::blocks(document, &found, options.top, has_table);
         read_modes::add(document, budgets[0]);
 
         for budget in &budgets {
@@ -34,7 +46,7 @@ impl Text<'_> {
         self.store_details(document, &budgets, self.has_totals || document.is_verbose());
     }
 
-    /// Adds the counts and the one table of a store. Returns whether that is the table by cause. It is
+    /// Adds the one table of a store. Returns whether that is the table by cause. It is
     /// the time of all requests if nothing was lost, or if normal requests have the first finding too.
     fn opening(&self, document: &mut Document, budgets: &[&Budget], found: &[&Finding]) -> bool {
         let (report, first) = (self.analysis.report(), budgets[0]);
@@ -46,7 +58,6 @@ impl Text<'_> {
             }
             None => !first.has_baseline,
         });
-        budget::summary(document, budgets);
 
         let Some(table) = by_cause else {
             if budgets.iter().any(|budget| budget.slow > 0) {

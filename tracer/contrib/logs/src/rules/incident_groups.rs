@@ -26,6 +26,7 @@ pub(crate) fn entries(logs: &mut Logs) -> Vec<(Attribution, Explanation)> {
         // A dump has no time, so the size of its group is the time that was lost.
         let period_ns = incident.period_ns.clone().unwrap_or(0..incident.excess_ns);
         let entry = Attribution {
+            retried: Vec::new(),
             root: 0,
             trace_id: TraceId(0),
             start_ns: period_ns.start,

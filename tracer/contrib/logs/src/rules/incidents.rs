@@ -153,6 +153,7 @@ fn stand_in(node: &NodeName, store: &str, kind: EventKind, event: &Event) -> Att
         ..Logged::default()
     };
     Attribution {
+        retried: Vec::new(),
         root: 0,
         trace_id: TraceId(0),
         start_ns,

@@ -44,7 +44,7 @@ impl<'a> Callers<'a> {
 
         let has_socket_wait =
             read.shares.first().is_some_and(|share| share.state == WaitState::Queue);
-        let has_task = stages.propose.is_some() || stages.retry.is_some();
+        let has_task = stages.propose.is_some();
         let client = match application {
             Some(span) => {
                 let service = traces
@@ -60,10 +60,17 @@ impl<'a> Callers<'a> {
         };
 
         let place = read.facts.store.map(|store| format!("on store {store}")).unwrap_or_default();
-        let place = if stages.retry.is_some() { "retries the read".to_owned() } else { place };
         let task = has_task.then(|| stores.add(None, "calling task", &place));
         let handed_over = handed_over(read, &stages);
         Callers { root: &traces.spans[read.root], stages, application, client, task, handed_over }
+    }
+
+    /// Returns those of an attempt that a client sent. All of its stages are drawn on its store.
+    pub(super) fn of_attempt(assembly: &Assembly<'a>, attempt: &Attribution) -> Callers<'a> {
+        let (root, stages) =
+            (&assembly.traces().spans[attempt.root], Stages::new(assembly, attempt.root));
+        let handed_over = attempt.start_ns..attempt.end_ns();
+        Callers { root, stages, application: None, client: None, task: None, handed_over }
     }
 
     /// Returns the lifeline of the calling task, if a bar took place there.
@@ -103,10 +110,7 @@ impl<'a> Callers<'a> {
 
         if let Some(task) = self.task {
             let name = self.stages.route.map_or("to the mailbox", |span| &span.name);
-            let label = match (self.stages.route, self.stages.retry) {
-                (None, Some(_)) => Label::new("first attempt"),
-                _ => Label::new(name).with(["to the Raft thread".to_owned()]),
-            };
+            let label = Label::new(name).with(["to the Raft thread".to_owned()]);
             let at_ns = self.handed_over.start;
             view.send((task, home), at_ns..at_ns, MessageKind::Request).label = label;
         }
@@ -156,13 +160,6 @@ fn handed_over(read: &Attribution, stages: &Stages<&Span>) -> Period {
     let first = read.shares.iter().find(|share| !is_before(share.state));
     let proposed_ns = stages.propose.map_or(read.end_ns(), |span| span.start_ns);
     let start_ns = first.map_or(proposed_ns, |share| share.from_ns.min(proposed_ns));
-
-    // The retries are the calling task's.
-    if let (Some(_), Some(last)) = (stages.retry, read.shares.last())
-        && last.state == WaitState::Backoff
-    {
-        return start_ns..last.from_ns.max(start_ns);
-    }
 
     let last = stages.apply_reads.map(|(_, span)| span).or(stages.propose);
     let last = last.filter(|_| {

@@ -54,7 +54,7 @@ pub(super) fn add(stores: &mut Stores<'_>, mut others: Vec<i64>, request: &Reque
             "last known leader"
         }
         _ if id == leader => "leader",
-        Some(id) if request.quorum().is_some_and(|quorum| quorum.is_learner(id)) => "learner",
+        Some(id) if request.quorum(0).is_some_and(|quorum| quorum.is_learner(id)) => "learner",
         _ => "follower",
     };
 

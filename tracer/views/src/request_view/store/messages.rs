@@ -63,7 +63,7 @@ fn answer_follower<'a>(stores: &'a mut Stores<'_>, time_ns: Period) -> Option<&'
     let (follower, leader) = follower_and_leader(stores)?;
 
     let name = if facts.is_write() { "commit" } else { "ReadIndex response" };
-    let lease = if facts.mode.as_deref() == Some("replica_lease") { ", by lease" } else { "" };
+    let lease = if facts.has_lease_of_leader() { ", by lease" } else { "" };
     let index = facts.read_index.map(|index| format!("index {index}{lease}"));
 
     let message = stores.view.send((leader, follower), time_ns, MessageKind::Request);

@@ -2,7 +2,8 @@
 //!
 //! Its rows are the bars of the Jaeger export (`bars.rs`). They become activations (`waits.rs`) and messages
 //! (`messages.rs`) on the lifelines of the stores (`lifelines.rs`) and of its callers (`callers.rs`). The
-//! cause is marked last (`cause.rs`, `chain.rs`).
+//! cause is marked last (`cause.rs`, `chain.rs`). `retried.rs` does that for each attempt, and `missed_write.rs`
+//! draws a read together with the write that it lacks.
 
 mod bars;
 mod callers;
@@ -10,12 +11,15 @@ mod cause;
 mod chain;
 mod lifelines;
 mod messages;
+mod missed_write;
+mod retried;
 mod waits;
 
 use raftlens_analysis::internal::attribution::{Attribution, NodeWork};
 use raftlens_analysis::{Analysis, Explanation, Place, Request};
 use raftlens_model::WaitState;
 use raftlens_model::internal::assemble::Assembly;
+use raftlens_model::internal::duration::write_duration;
 
 use super::RequestView;
 use super::wording::{NOT_SLOW, capitalized, strength, trace, verdict_title};
@@ -74,10 +78,19 @@ pub(super) fn draw(
     let read = &request.waits_in(assembly)?;
     let (mut view, bars) = bars::rows_and_bars(&WaitSpans::new(assembly, request, read));
     view.time_ns = read.start_ns..read.end_ns();
+    if let Some(missed) = request.missed_write() {
+        return Some(missed_write::draw(view, missed));
+    }
 
     let findings = request.findings.iter().filter_map(|at| analysis.report().findings.get(*at));
     let peers: Vec<i64> =
         findings.flat_map(|finding| &finding.at_fault).filter_map(Place::store_id).collect();
+    if !read.retried.is_empty() {
+        let mut view = retried::draw(view, assembly, (request, read), &peers, work);
+        add_titles(&mut view, analysis, request, read);
+        return Some(view);
+    }
+
     let others = other_stores(request.explanation(), &peers, &bars);
     let is_alone =
         !read.facts.asked_leader() && others.iter().all(|id| Some(*id) == read.facts.store);
@@ -126,4 +139,9 @@ fn add_titles(view: &mut RequestView, analysis: &Analysis, request: &Request, re
     view.subtitle.push(subject(read));
     view.subtitle.extend(p50_ns.map(|ns| median(read, ns)));
     view.subtitle.push(trace(read.trace_id));
+
+    for other in request.explanation().iter().flat_map(|explanation| &explanation.others) {
+        let (lost, headline) = (write_duration(other.lost_ns), &other.explanation.headline);
+        view.notes.push(format!("Another cause took {lost}: {headline}."));
+    }
 }

@@ -70,7 +70,7 @@ fn draw_wait_for_leader(stores: &mut Stores<'_>) {
         }
 
         let is_long = stores.view.covers(&time_ns, LABEL_DIVISOR);
-        let label = if is_long { timed(wait.name, &time_ns) } else { Label::default() };
+        let label = if is_long { timed(&wait.name, &time_ns) } else { Label::default() };
         stores.view.activate(stores.home, time_ns, ActivationKind::Wait).label = label;
     }
 }

@@ -129,6 +129,11 @@ pub(crate) struct Timeline {
 }
 
 impl Timeline {
+    /// Returns the ID of its store.
+    pub(crate) fn id(&self) -> i64 {
+        self.store
+    }
+
     pub(super) fn new(store: i64) -> Timeline {
         Timeline { store, ..Timeline::default() }
     }

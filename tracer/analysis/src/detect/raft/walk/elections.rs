@@ -29,7 +29,7 @@ impl<'a> Walk<'a> {
     ) -> Option<WalkFault> {
         // A cause precedes its effect, so a fault that began late in the election is not why it failed.
         let is_late = of_wait.as_ref().is_some_and(|fault| {
-            let since_fault = fault.chain.fault.period.start..self.request.end_ns();
+            let since_fault = fault.chain.fault.period.start..self.attempt.request.end_ns();
             let winner = self.winner(&since_fault);
             winner.is_some_and(|it| it.noticed_ns.midpoint(it.period.end) < since_fault.start)
         });
@@ -92,7 +92,7 @@ impl<'a> Walk<'a> {
             // Once the fault and the election are over, the client is at fault itself. But it can learn of a
             // transfer only from this error, however late it asks.
             let has_followed =
-                self.request.facts.is_retried() && own.reason == FactReason::Transfer;
+                self.attempt.request.facts.is_retried() && own.reason == FactReason::Transfer;
             if let Some(fault) = fault
                 && (has_followed
                     || at_ns
@@ -121,7 +121,8 @@ impl<'a> Walk<'a> {
 
         // A request that was refused waited in its backoff, and not in the attempt that then succeeded.
         let request = self.request.start_ns..self.request.end_ns();
-        let waited = match self.request.longest_interval(WaitState::Backoff) {
+        let backoff = Some(self.attempt.backoff()).filter(|backoff| !backoff.is_empty());
+        let waited = match backoff.or_else(|| self.request.longest_interval(WaitState::Backoff)) {
             Some(backoff) if symptom.cause == Cause::Refused => backoff,
             _ => request,
         };
@@ -275,7 +276,7 @@ impl<'a> Walk<'a> {
             return fault;
         }
 
-        let since_fault = fault.chain.fault.period.start..self.request.end_ns();
+        let since_fault = fault.chain.fault.period.start..self.attempt.request.end_ns();
         if let Some(winner) =
             self.winner(&since_fault).filter(|it| it.period.end <= since_fault.end)
         {
@@ -300,7 +301,7 @@ impl<'a> Walk<'a> {
     /// Adds the election that replaced a store that was down, if the request waited for it.
     pub(super) fn with_successor(&self, fault: WalkFault) -> WalkFault {
         // The store may have been up until it failed the request, so an earlier election is no effect.
-        let request = self.request.failed_ns()..self.request.end_ns();
+        let request = self.request.failed_ns()..self.attempt.request.end_ns();
         match self.winner(&request).filter(|winner| request.contains(&winner.period.end)) {
             Some(winner) => fault.then(election_link(winner)),
             None => fault,

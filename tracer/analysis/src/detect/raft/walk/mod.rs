@@ -21,12 +21,14 @@ mod process;
 mod refusals;
 mod safe_ts;
 mod silences;
+mod slices;
 mod stops;
 
 use raftlens_model::WaitState;
 use raftlens_model::internal::view::store_facts::FactKind;
 
 use self::faults::WalkFault;
+use super::attempts::Attempt;
 use super::links::is_refuted;
 use super::quorum::ending_ack;
 use super::verdict::ReadBaseline;
@@ -36,6 +38,7 @@ use crate::attribution::timeline::Timelines;
 use crate::attribution::timeline::states::{PeerRole, State, States};
 use crate::attribution::timeline::store::{LONG_NS, MIN_SLOW_NS};
 use crate::requests::explanation::Explanation;
+use crate::requests::holdup::Holdup;
 use crate::results::cause::Cause;
 use crate::results::confidence::Confidence;
 use crate::results::place::Place;
@@ -44,6 +47,8 @@ use crate::stats::periods::{Period, length, overlap};
 /// The walk of one request.
 #[derive(Clone, Copy)]
 struct Walk<'a> {
+    attempt: Attempt<'a>,
+    /// The waits and facts of that attempt.
     request: &'a Attribution,
     context: &'a ReadBaseline,
     timelines: &'a Timelines,
@@ -55,24 +60,16 @@ struct Walk<'a> {
 
 /// Returns the fault behind the `symptom` that a request's own trace shows, which is about the wait `state`.
 pub(super) fn walk_back(
-    request: &Attribution,
+    attempt: Attempt<'_>,
     context: &ReadBaseline,
     symptom: &Explanation,
     state: Option<WaitState>,
 ) -> Option<Explanation> {
-    let walk = Walk::new(request, context);
+    let (walk, request) = (Walk::new(attempt, context), attempt.own);
     let error = request.facts.first_error().and_then(|error| known_error(Some(error), ""));
     let error = if request.facts.has_stale_term() { None } else { error.map(|it| it.cause) };
 
-    // The waits of an answered request have been divided among the activities already, and more exactly.
-    let is_exact = request.facts.is_answered() && !is_refuted(walk.timelines, symptom);
-    let is_settled = is_exact && symptom.confidence > Confidence::Possible;
-    let of_wait = state.and_then(|state| walk.of_wait(symptom, state));
-    let of_wait = of_wait.filter(|fault| !is_settled || fault.blame.blocker == symptom.blocker);
-
-    // A message of its own that did arrive shows the direction of a slow link, which a silence does not.
-    let is_measured = is_exact && symptom.cause == Cause::QuorumNetwork;
-    let of_wait = of_wait.filter(|fault| !is_measured || !fault.is_loss_or_delay());
+    let of_wait = state.and_then(|state| walk.of_symptom(symptom, state));
 
     // A fault of the process is wider than any of those, and the span that was open is no symptom of it.
     let of_process = walk.of_own_process(state);
@@ -110,11 +107,73 @@ pub(super) fn walk_back(
     Some(fault.into_blame(symptoms))
 }
 
+/// Returns the fault behind the `symptom` of a smaller wait, which is not why the attempt failed.
+pub(super) fn walk_back_from_wait(
+    attempt: Attempt<'_>,
+    context: &ReadBaseline,
+    symptom: &Explanation,
+    state: WaitState,
+) -> Option<Explanation> {
+    let fault = Walk::new(attempt, context).of_symptom(symptom, state)?;
+    Some(fault.into_blame(vec![symptom.cause]))
+}
+
+/// Returns the faults that followed each other during a wait in `state`, each with its period. A period before
+/// the first recorded one has `None`.
+pub(super) fn divide_wait(
+    attempt: Attempt<'_>,
+    context: &ReadBaseline,
+    symptom: &Explanation,
+    state: WaitState,
+) -> Vec<(Option<Explanation>, Period)> {
+    // Only a store that records its own states has exact ends of them.
+    let walk = Walk::new(attempt, context);
+    let wait = attempt.own.longest_interval(state).filter(|wait| length(wait) >= 2 * LONG_NS);
+    let Some(wait) = wait.filter(|_| walk.timelines.is_self_accounting) else { return Vec::new() };
+
+    // The spans of a message that arrived have divided its round trip already.
+    let is_divided = match state {
+        WaitState::AskLeader | WaitState::LeaderAnswer => true,
+        WaitState::Quorum => {
+            let is_exact = !symptom.cause.is_coarse() && !is_refuted(walk.timelines, symptom);
+            attempt.own.facts.is_answered() && is_exact
+        }
+        WaitState::NoAnswer => {
+            attempt.own.facts.is_answered() && walk.is_measured_transit(symptom, state)
+        }
+        _ => false,
+    };
+    if is_divided {
+        return Vec::new();
+    }
+
+    let slices = walk.slices(symptom, state, &wait).into_iter();
+    slices
+        .map(|it| (it.fault.map(|fault| fault.into_blame(vec![symptom.cause])), it.period))
+        .collect()
+}
+
+/// Returns the fault behind the error of an attempt that found no leader, whatever it waited for before that.
+pub(super) fn walk_back_from_rejection(
+    attempt: Attempt<'_>,
+    context: &ReadBaseline,
+) -> Option<Explanation> {
+    let error = known_error(Some(attempt.own.facts.first_error()?), "")?;
+    if !matches!(error.cause, Cause::LeaderChange | Cause::NoLeader | Cause::NewLeader) {
+        return None;
+    }
+    let fault = Walk::new(attempt, context).of_leader_error(error.cause, None)?;
+    Some(
+        fault.into_blame(Vec::from_iter(Some(error.cause).filter(|it| *it != Cause::LeaderChange))),
+    )
+}
+
 impl<'a> Walk<'a> {
-    fn new(request: &'a Attribution, context: &'a ReadBaseline) -> Walk<'a> {
-        let timelines = &context.around.spans.timelines;
+    fn new(attempt: Attempt<'a>, context: &'a ReadBaseline) -> Walk<'a> {
+        let (request, timelines) = (attempt.own, &context.around.spans.timelines);
         let (states, region) = (&timelines.states, request.facts.region);
         Walk {
+            attempt,
             request,
             context,
             timelines,
@@ -122,6 +181,55 @@ impl<'a> Walk<'a> {
             region,
             elections_left: elections::MAX_FOLLOWED,
         }
+    }
+
+    /// Follows a wait, unless its `symptom` is more exact than the fault.
+    fn of_symptom(&self, symptom: &Explanation, state: WaitState) -> Option<WalkFault> {
+        let fault = self.of_wait(symptom, state)?;
+        if !self.request.facts.is_answered() || is_refuted(self.timelines, symptom) {
+            return Some(fault);
+        }
+
+        // The waits of an answered request have been divided among the activities already, and more exactly.
+        if symptom.confidence > Confidence::Possible && fault.blame.blocker != symptom.blocker {
+            return None;
+        }
+
+        // Where the stores measure each wait for a thread, a message in transit met none.
+        let is_thread =
+            matches!(fault.blame.cause, Cause::DiskSync | Cause::PollerBusy | Cause::RuntimeStall)
+                && fault.blame.holdup() != Some(Holdup::ProcessPause);
+        if is_thread && self.is_measured_transit(symptom, state) {
+            return None;
+        }
+
+        // A message of its own that did arrive shows the direction of a slow link, which a silence does not.
+        (symptom.cause != Cause::QuorumNetwork || !fault.is_loss_or_delay()).then_some(fault)
+    }
+
+    /// Whether a symptom is a message that was late or lost between two stores which both have spans of the request.
+    fn is_measured_transit(&self, symptom: &Explanation, state: WaitState) -> bool {
+        // A blocked leader would have handled the first ReadIndex later, unless it was replaced meanwhile.
+        let (facts, start_ns) = (&self.request.facts, self.request.start_ns);
+        let first_leader =
+            facts.store.and_then(|it| self.timelines.leader_at(it, self.region, start_ns));
+        let is_message = match state {
+            WaitState::AskLeader | WaitState::LeaderAnswer | WaitState::Quorum => true,
+            WaitState::NoAnswer => {
+                facts.leader.is_some() && facts.leader == first_leader && !self.met_election()
+            }
+            _ => false,
+        };
+        self.timelines.is_self_accounting
+            && is_message
+            && symptom.cause.fault_kind() == Cause::QuorumNetwork
+    }
+
+    /// Whether the leader of the request lost its office meanwhile, even if it won it back.
+    fn met_election(&self) -> bool {
+        let period = self.request.start_ns..self.request.end_ns();
+        let elections = self.states.in_group(FactKind::Election, self.region, &period);
+        elections.iter().any(|election| Some(election.store) == self.request.facts.leader)
     }
 
     /// Follows the longest wait of the request in one state.
@@ -170,17 +278,29 @@ impl<'a> Walk<'a> {
         if symptom.cause == Cause::DiskSync {
             return None;
         }
+        self.of_period(symptom, state, &wait)
+    }
 
+    /// Follows a period that the request spent in one state.
+    fn of_period(
+        &self,
+        symptom: &Explanation,
+        state: WaitState,
+        wait: &Period,
+    ) -> Option<WalkFault> {
+        use WaitState::*;
+
+        let store = self.request.facts.store?;
         match state {
-            Mailbox | PollBatch | Propose | RaftLog => self.blocked(store, &wait),
-            Unattributed if !self.request.facts.is_write() => self.blocked(store, &wait),
-            ApplyLag | Applying | HeadOfLine | Install | Answer => self.of_apply_wait(store, &wait),
+            Mailbox | PollBatch | Propose | RaftLog => self.blocked(store, wait),
+            Unattributed if !self.request.facts.is_write() => self.blocked(store, wait),
+            ApplyLag | Applying | HeadOfLine | Install | Answer => self.of_apply_wait(store, wait),
             NoAnswer | Unattributed if self.request.facts.is_write() => self
-                .slow_writer(store, &wait)
-                .or_else(|| self.of_round(store, &wait, symptom))
-                .or_else(|| self.slow_apply(store, &wait)),
+                .slow_writer(store, wait)
+                .or_else(|| self.of_round(store, wait, symptom))
+                .or_else(|| self.slow_apply(store, wait)),
             AskLeader | HopMailbox | Quorum | LeaderAnswer | NoAnswer => {
-                self.of_round(store, &wait, symptom)
+                self.of_round(store, wait, symptom)
             }
             _ => None,
         }
@@ -234,10 +354,13 @@ impl<'a> Walk<'a> {
         let voter =
             recorded.or_else(|| Some(ending_ack(self.request, self.timelines, wait)?.store));
 
+        // A thread that kept polling explains the wait only if nothing else does.
         let fault = self
             .blocked(store, wait)
+            .filter(|_| !self.has_kept_polling(store, wait))
             .or_else(|| self.of_way_to_leader(store, wait))
             .or_else(|| self.of_quorum(leader?, wait))
+            .or_else(|| self.blocked(store, wait))
             .or_else(|| self.of_transfer(store, wait));
         match (fault, symptom.cause) {
             (Some(fault), _) => Some(fault),
@@ -267,8 +390,9 @@ impl<'a> Walk<'a> {
 
     /// Explains why one store waited for the response of another.
     fn of_round_trip(&self, store: i64, other: i64, wait: &Period) -> Option<WalkFault> {
-        if let Some(fault) = self.blocked(other, wait) {
-            return Some(fault);
+        let blocked = self.blocked(other, wait);
+        if blocked.is_some() && !self.has_kept_polling(other, wait) {
+            return blocked;
         }
 
         // A paused process does not read its socket, which looks like a slow link.
@@ -284,7 +408,7 @@ impl<'a> Walk<'a> {
         }
 
         let mut relevant = silences.into_iter().filter(|silence| holds_up(silence, wait));
-        relevant.find_map(|silence| self.of_silence(silence, wait))
+        relevant.find_map(|silence| self.of_silence(silence, wait)).or(blocked)
     }
 
     /// Explains a follower that got the read index before the entry at that index.

@@ -12,6 +12,7 @@ use crate::attribution::raft::attribution::Attribution;
 use crate::attribution::raft::facts::Facts;
 use crate::attribution::timeline::states::{PeerRole, State};
 use crate::attribution::timeline::store::OUTAGE_NS;
+use crate::detect::raft::attempts::Attempt;
 use crate::detect::raft::verdict::ReadBaseline;
 use crate::requests::chain::ChainLink;
 use crate::requests::explanation::{Explanation, Subject};
@@ -93,7 +94,7 @@ pub(crate) fn outages(context: &ReadBaseline, within: &Period) -> Vec<Outage> {
         |store, region, period: &Period, walk_back: &dyn Fn(&Walk<'_>) -> Option<WalkFault>| {
             if overlap(period, within) > 0 {
                 let request = stand_in(store, region, period);
-                let walk = Walk::new(&request, context);
+                let walk = Walk::new(Attempt::only(&request), context);
                 found.extend(walk_back(&walk).map(|fault| walk.outage(fault)));
             }
         };
@@ -184,5 +185,6 @@ fn stand_in(store: i64, region: Option<i64>, period: &Period) -> Attribution {
         duration_ns: length(period),
         shares: Vec::new(),
         facts: Facts { store: Some(store), region, ..Facts::default() },
+        retried: Vec::new(),
     }
 }

@@ -18,6 +18,11 @@ use crate::results::confidence::Confidence;
 use crate::results::place::list_stores;
 use crate::stats::periods::{Period, length, overlap};
 
+/// After a pause, a thread may need 1/N of its length to get on, because all others have work then too.
+const RESUME_DIVISOR: u64 = 10;
+/// It may need this many nanoseconds in any case: one time slice of Linux's scheduler.
+const MIN_RESUME_NS: u64 = 3_000_000;
+
 impl<'a> Walk<'a> {
     /// Explains a request by its own process, given the wait `state` that has most of its time.
     pub(super) fn of_own_process(&self, state: Option<WaitState>) -> Option<WalkFault> {
@@ -108,7 +113,33 @@ impl<'a> Walk<'a> {
 
     /// Iterates over the pauses in a period. One thread that waited for a CPU says nothing of the others.
     fn pauses(&self, store: i64, period: &Period) -> impl Iterator<Item = &'a State> + use<'a> {
-        self.states.on_store(FactKind::Pause, store, period).filter(|it| !it.has_waited_for_cpu())
+        let (walk, pauses) = (*self, self.states.on_store(FactKind::Pause, store, period));
+        pauses.filter(move |pause| !pause.has_waited_for_cpu() && !walk.is_within_fsync(pause))
+    }
+
+    /// Whether a pause cost the request nothing, because it waited for an fsync that went on long after it. A
+    /// write that a pause has held up ends with it.
+    fn is_within_fsync(&self, pause: &State) -> bool {
+        use WaitState::{
+            EngineRead, EngineSnapshot, LocalReader, Queue, Wake, WriterFsync, WriterQueue,
+        };
+
+        let main = self.request.largest().map(|(state, _)| state);
+        let is_own = self.request.facts.store == Some(pause.store);
+        let kind = match main {
+            Some(LocalReader | Queue | Wake | EngineRead | EngineSnapshot) if is_own => {
+                return false;
+            }
+            Some(WriterQueue | WriterFsync) => FactKind::AsyncPersist,
+            _ => FactKind::Persist,
+        };
+
+        let resumed_ns = (length(&pause.period) / RESUME_DIVISOR).max(MIN_RESUME_NS);
+        self.states.on_store(kind, pause.store, &pause.period).any(|fsync| {
+            fsync.period.start <= pause.period.start
+                && fsync.period.end > pause.period.end.saturating_add(resumed_ns)
+                && !fsync.has_waited_for_cpu()
+        })
     }
 
     /// Describes a `raft.pause`.
@@ -164,8 +195,13 @@ impl<'a> Walk<'a> {
         let mut stores = vec![state.store];
         for other in self.states.in_group(state.kind, None, &state.period) {
             // A worker that is free for a moment may run the probe of one store, and not that of the next.
-            let shorter_ns = length(&other.period).min(length(&state.period));
-            if overlap(&other.period, &state.period) > shorter_ns / 2 {
+            // A pause that stores share has one length on all of them.
+            let lengths_ns = [length(&other.period), length(&state.period)];
+            let whole_ns = match state.kind {
+                FactKind::RuntimeBlocked => lengths_ns[0].min(lengths_ns[1]),
+                _ => lengths_ns[0].max(lengths_ns[1]),
+            };
+            if overlap(&other.period, &state.period) > whole_ns / 2 {
                 stores.push(other.store);
             }
         }

@@ -8,11 +8,16 @@ use std::collections::BTreeSet;
 use raftlens_model::internal::view::store_facts::{FactKind, FactReason};
 
 use super::faults::WalkFault;
+use super::slices::THREAD_STATES;
 use super::{Walk, holds_up};
 use crate::attribution::timeline::states::{PeerRole, State};
 use crate::attribution::timeline::store::LONG_NS;
 use crate::results::cause::Cause;
 use crate::stats::periods::{Period, hull, intersection, length, overlap};
+
+/// The most poll rounds of one store that a round trip waits for: the current one, the one that handles the
+/// message, and the one that sends the response.
+const ROUNDS_PER_ROUND_TRIP: usize = 3;
 
 impl<'a> Walk<'a> {
     /// Returns the silences between a leader and its followers that touch a period, the latest first. A
@@ -75,7 +80,7 @@ impl<'a> Walk<'a> {
         let so_far = intersection(&silence.period, &(0..wait.end.max(silence.noticed_ns)));
 
         let fault = self
-            .of_silent_store(silence, &so_far)
+            .of_silent_store(silence, &so_far, wait)
             .or_else(|| self.slow_link(store, silent, &so_far));
         if fault.is_some() {
             return fault;
@@ -131,11 +136,16 @@ impl<'a> Walk<'a> {
     }
 
     /// Returns what the stores themselves recorded about a part of a silence.
-    fn of_silent_store(&self, silence: &State, period: &Period) -> Option<WalkFault> {
+    fn of_silent_store(
+        &self,
+        silence: &State,
+        period: &Period,
+        wait: &Period,
+    ) -> Option<WalkFault> {
         let silent = silence.peer?;
         let onset = silence.period.start..silence.noticed_ns;
         let blocked = self.blocked(silent, period).or_else(|| self.blocked(silent, &onset));
-        if blocked.is_some() {
+        if blocked.is_some() && !self.is_beside_blocked(silent, silence, wait) {
             return blocked;
         }
 
@@ -150,9 +160,42 @@ impl<'a> Walk<'a> {
             return Some(self.down(silent, silence.noticed_ns));
         }
 
-        self.restarted(silent, period)
-            .or_else(|| self.of_step_down(silence))
-            .or_else(|| self.blocked(silence.store, &onset))
+        self.restarted(silent, period).or_else(|| self.of_step_down(silence)).or_else(|| {
+            let blocked = self.blocked(silence.store, &onset);
+            blocked.filter(|_| !self.is_beside_blocked(silence.store, silence, wait))
+        })
+    }
+
+    /// Whether a silence held up a wait before a store was blocked, or went on after it ran again. A running
+    /// store is heard within the time that it took to notice the silence.
+    fn is_beside_blocked(&self, store: i64, silence: &State, wait: &Period) -> bool {
+        if !self.timelines.is_self_accounting || length(wait) < LONG_NS {
+            return false;
+        }
+
+        if self.has_kept_polling(store, &silence.period) {
+            return true;
+        }
+
+        let so_far = silence.period.start..wait.end.saturating_sub(length(wait) / 10);
+        let states =
+            THREAD_STATES.into_iter().flat_map(|kind| self.states.on_store(kind, store, &so_far));
+        let Some(resumed_ns) = states.map(|state| state.period.end).max() else { return true };
+
+        let onset_ns = silence.noticed_ns - silence.period.start;
+        resumed_ns <= wait.start.saturating_add(length(wait) / 10)
+            && resumed_ns.saturating_add(onset_ns) < silence.period.end
+    }
+
+    /// Whether the Raft thread of a store ended more slow rounds within a period than a round trip waits for. It
+    /// sends its messages after each.
+    pub(super) fn has_kept_polling(&self, store: i64, period: &Period) -> bool {
+        let rounds = |kind| {
+            let states = self.states.on_store(kind, store, period);
+            states.filter(|it| intersection(&it.period, period) == it.period).count()
+        };
+        self.timelines.is_self_accounting
+            && rounds(FactKind::Poll).max(rounds(FactKind::Persist)) > ROUNDS_PER_ROUND_TRIP
     }
 
     /// Explains the silence of a leader that had stepped down, and so sent no more heartbeats.
@@ -197,7 +240,9 @@ impl<'a> Walk<'a> {
             *other == silence
                 || is_simultaneous
                     && self.is_on_network(other)
-                    && without_elections.of_silent_store(other, &other.period).is_none()
+                    && without_elections
+                        .of_silent_store(other, &other.period, &other.period)
+                        .is_none()
         });
 
         // The store that was cut off is the one that lost more links, or else the follower.
@@ -233,6 +278,12 @@ impl<'a> Walk<'a> {
         if has_timed_out { fault.into_partition() } else { fault }
     }
 
+    /// Whether a store served a request or handled a message during a silence or later, without a restart.
+    fn has_kept_running(&self, store: i64, silence: &State) -> bool {
+        let since = silence.noticed_ns..u64::MAX;
+        self.timelines.liveness.was_heard(store, &since) && self.restarted(store, &since).is_none()
+    }
+
     /// Adds the other voters that were down when a store asked them for their votes.
     pub(super) fn with_absent_voters(
         &self,
@@ -257,6 +308,7 @@ impl<'a> Walk<'a> {
                 && !self.timelines.liveness.was_up(voter, &(silence.period.start..at_ns))
                 && self.blocked(voter, &silence.period).is_none()
                 && (fault.blame.cause == Cause::StoreUnreachable
+                    && !self.has_kept_running(voter, silence)
                     || self.timelines.liveness.down_around(voter, at_ns).is_some())
             {
                 fault.blame.share_with(&fault.blame.clone().on(voter));

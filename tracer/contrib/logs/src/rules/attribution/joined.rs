@@ -143,7 +143,15 @@ impl Joined {
         let to_ns = start_ns.saturating_add(duration_ns);
         let shares = vec![Share { state: WaitState::Unattributed, from_ns: start_ns, to_ns }];
         let facts = Facts { error, logged: Some(Box::new(logged)), ..Facts::default() };
-        let request = Attribution { root: 0, trace_id, start_ns, duration_ns, shares, facts };
+        let request = Attribution {
+            root: 0,
+            trace_id,
+            start_ns,
+            duration_ns,
+            shares,
+            facts,
+            retried: Vec::new(),
+        };
         self.traced.push(JoinedRecord { request, span: span.span_id(), detail: None });
         true
     }

@@ -157,5 +157,5 @@ pub(crate) fn attribute<S: SpanSet>(
         ..Facts::default()
     };
     let (trace_id, duration_ns) = (span.trace_id(), end_ns - start_ns);
-    Some(Attribution { root, trace_id, start_ns, duration_ns, shares, facts })
+    Some(Attribution { root, trace_id, start_ns, duration_ns, shares, facts, retried: Vec::new() })
 }
