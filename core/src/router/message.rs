@@ -83,9 +83,11 @@ impl RaftMessage {
 
     /// Notes that it was held until a write of the log was durable.
     pub(crate) fn add_log_wait(&mut self, write: LogWriteTimes) {
-        if let (Some(kept), Some(built_at)) = (&mut self.kept, self.received_at) {
-            kept.log = write.wait_since(built_at);
+        if let (Some(kept), Some(built_at)) = (&mut self.kept, &mut self.received_at) {
+            kept.log = write.wait_since(*built_at);
             kept.disk += kept.log.total();
+            kept.wait += kept.log.total();
+            *built_at = *built_at + kept.log.total();
         }
     }
 
