@@ -249,3 +249,13 @@ fn a_store_that_serves_reads_has_not_stopped() {
         assert!(!finding.at_fault.iter().any(is_healthy), "{}", run.headlines());
     }
 }
+
+#[test]
+fn an_ack_that_waits_for_the_log_writer_is_not_in_transit() {
+    let commands = "stall disk n2 340ms; first: write n1 k w; run 290ms; pause raft n3; \
+                    second: write n1 k x; run 200ms; resume raft n3; run 1s";
+    let run = Run::new(&script("store-io-pool-size=1", commands));
+
+    assert!(!run.findings.is_empty());
+    assert!(!labels(&run).contains(&"quorum_network"), "{}", run.headlines());
+}

@@ -27,6 +27,13 @@ impl Claim<'_> {
     fn failed(&self) -> usize {
         self.requests.iter().filter(|request| request.has_failed).count()
     }
+
+    /// Whether another finding says the same. Two faults of one kind on one store may have one each.
+    fn repeats(&self, other: &Claim<'_>) -> bool {
+        let [own, others] = [self, other].map(|claim| claim.finding.extent_ns());
+        let is_apart = own.zip(others).is_some_and(|(a, b)| a.end < b.start || b.end < a.start);
+        self.finding.headline == other.finding.headline && !(self.faults.len() > 1 && is_apart)
+    }
 }
 
 /// Returns a line for each false statement of a run.
@@ -55,10 +62,7 @@ pub(crate) fn false_figures(scenario: &Scenario, run: &Run) -> Vec<String> {
             ("chain", has_true_chain(claim, run)),
             ("leader", names_true_leader(claim, run)),
             ("rank", claims[..index].iter().all(|above| !outweighs(claim, above))),
-            (
-                "one finding",
-                claims[..index].iter().all(|it| it.finding.headline != claim.finding.headline),
-            ),
+            ("one finding", claims[..index].iter().all(|above| !claim.repeats(above))),
         ];
         for (name, _) in checks.into_iter().filter(|(_, holds)| !holds) {
             wrong.push(format!(
@@ -69,6 +73,11 @@ pub(crate) fn false_figures(scenario: &Scenario, run: &Run) -> Vec<String> {
         }
     }
     wrong
+}
+
+/// Returns the number of requests of other findings that lost time to this one too.
+fn shared_requests(finding: &Finding) -> usize {
+    number_before(&finding.evidence[0], " other request")
 }
 
 /// Returns the number before a phrase, or zero.
@@ -114,8 +123,11 @@ fn recovered_ms(fault: &Fault) -> u64 {
 /// It lasts from its first request to its last, and each of those met a fault that it names, or its aftermath.
 fn has_true_period(claim: &Claim<'_>, scenario: &Scenario, run: &Run) -> bool {
     let Claim { finding, requests, faults } = claim;
+
+    // A request that met two faults is in the period of each only with its wait for that.
+    let is_divided = run.findings.iter().any(|it| shared_requests(it) > 0);
     let first_ns = requests.iter().map(|request| request.period_ns.start).min();
-    if first_ns.is_some_and(|ns| ns.abs_diff(finding.windows_ns[0].start) > MS) {
+    if !is_divided && first_ns.is_some_and(|ns| ns.abs_diff(finding.windows_ns[0].start) > MS) {
         return false;
     }
     if faults.is_empty() {
@@ -183,8 +195,9 @@ fn has_true_chain(claim: &Claim<'_>, run: &Run) -> bool {
     let of_kind = claim.requests.iter().filter(|request| request.is_read == harm.contains("read"));
     let (failed, slow): (Vec<&&Issued>, Vec<_>) = of_kind.partition(|request| request.has_failed);
     let stated = [number_before(harm, " failed"), number_before(harm, " slow")];
-    if chain.starts_with("for example") {
-        return stated[0] <= failed.len() && stated[1] <= slow.len();
+    let shared = shared_requests(claim.finding);
+    if chain.starts_with("for example") || shared > 0 {
+        return stated[0] <= failed.len() + shared && stated[1] <= slow.len() + shared;
     }
     stated == [failed.len(), slow.len()]
 }

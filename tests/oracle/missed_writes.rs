@@ -8,7 +8,7 @@ use raftlens_views::internal::request_view::RequestView;
 use rand::rngs::SmallRng;
 use rand::{RngExt as _, SeedableRng as _};
 
-use crate::run::record;
+use crate::run::{Run, record};
 use crate::scenario::Scenario;
 
 const LABEL: &str = "linearizability_violation";
@@ -70,6 +70,14 @@ fn the_lease_reads_of_a_deposed_leader_come_first() {
     assert_eq!(names, ["writer", "store 2", "store 1", "reader"]);
 
     assert!(violation(late_transfer("", "")).is_none());
+}
+
+#[test]
+fn the_timeline_marks_the_reads_that_missed_a_write() {
+    let run = Run::new(include_str!("../../examples/incidents/deposed_leader.sim"));
+    let own = run.timeline.requests.iter().find(|series| series.name == "this finding");
+
+    assert_eq!(own.map(|series| series.latencies.count()), Some(20));
 }
 
 #[test]

@@ -204,7 +204,7 @@ fn two_faults_get_the_time_that_they_cost_medium_test() {
 #[test]
 #[ignore = "long: the whole sweep"]
 fn two_faults_get_the_time_that_they_cost_long_test() {
-    check_shares(1_000..1_300, 85);
+    check_shares(1_000..1_300, 88);
 }
 
 /// Returns the findings on a leader with a lease of 850 ms, after these lines.

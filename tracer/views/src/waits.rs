@@ -139,6 +139,7 @@ pub fn median(read: &Attribution, p50_ns: u64) -> String {
         _ if read.facts.is_write() => "write",
         ReadKind::Leader => "read on the leader",
         ReadKind::Quorum => "read that asks for a quorum",
+        ReadKind::Replica if read.attempts()[0].facts.is_stale_read() => "stale or follower read",
         ReadKind::Replica => "follower read",
         ReadKind::Scan => "scan",
     };

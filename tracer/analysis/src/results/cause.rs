@@ -164,5 +164,5 @@ causes! {
     /// The safe-ts of a replica was behind a stale read, and no recorded fault explains that.
     SafeTsLag = "safe_ts_lag", ApplyLagReplica, "safe-ts lag", [], "check that the leader is up, and reaches that store and a quorum without delay";
     /// A read lacks a write that was acknowledged before it began.
-    LinearizabilityViolation = "linearizability_violation", LinearizabilityViolation, "linearizability violation", [], "treat it as a safety bug: send reads through ReadIndex until it is fixed, and check the lease against the election timeout and the clocks";
+    LinearizabilityViolation = "linearizability_violation", LinearizabilityViolation, "linearizability violation", [], "treat it as a safety bug: send reads through ReadIndex until it is fixed; check the lease against the election timeout and the clocks, and that a new leader first applies an entry of its term";
 }

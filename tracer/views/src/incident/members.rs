@@ -82,6 +82,17 @@ fn requests(analysis: &Analysis, finding: Option<&Finding>) -> Vec<Requests> {
 
     for (cause, peaks) in &analysis.history.requests {
         let mut remaining = peaks.clone();
+
+        // A read that missed a write may be fast, or slow for any cause.
+        if let Some(violation) =
+            finding.filter(|it| it.cause == Some(Cause::LinearizabilityViolation))
+        {
+            let traces = BTreeSet::from_iter(&violation.requests);
+            let [missed, sound] = remaining.partition(|peak| traces.contains(&peak.trace_id));
+            own.merge(&missed);
+            remaining = sound;
+        }
+
         let findings = analysis.report().findings.iter();
         let mut with_cause = Vec::from_iter(findings.filter(|it| Some(judged(it)) == *cause));
         with_cause.sort_by_key(|found| !is_own(found));

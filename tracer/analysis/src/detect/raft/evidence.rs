@@ -60,7 +60,8 @@ pub(super) fn add_facts(facts: &Facts, holdup: Option<Holdup>, evidence: &mut Ve
     }
     if let Some(lease) = &facts.lease {
         let by = facts.lease_renewed_by.as_deref().map(|by| format!(", last renewed by {by}"));
-        evidence.push(format!("lease {lease}{}", by.unwrap_or_default()));
+        let when = if facts.has_hibernated { " while the region hibernated" } else { "" };
+        evidence.push(format!("lease {lease}{when}{}", by.unwrap_or_default()));
     }
 
     // A mailbox wait has the span that the thread had open, which is no reason beside a recorded one.

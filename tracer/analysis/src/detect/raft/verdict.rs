@@ -26,6 +26,7 @@ use crate::detect::raft::engine::engine_cause;
 use crate::detect::raft::evidence::{add_facts, on_store, store_or, time_in_state};
 use crate::detect::raft::failures::{CANCELLED, failure_cause, leader_error, was_slow};
 use crate::detect::raft::surroundings::Surroundings;
+use crate::requests::chain::Chain;
 use crate::requests::explanation::{Explanation, Subject};
 use crate::results::cause::Cause;
 use crate::stats::periods::{length, overlap};
@@ -228,13 +229,8 @@ fn conclude(
     let mut evidence = first_evidence(attempt, state, wait_ns);
 
     if let Some(fault) = fault.filter(|fault| is_replaced_by(&blame, fault)) {
-        let outcome = &attempt.request.facts;
-        let harm = format!(
-            "this {} {}",
-            if outcome.error.is_some() && !outcome.is_cancelled() { "failed" } else { "slow" },
-            if facts.is_write() { "write" } else { "read" }
-        );
-        evidence.splice(..0, fault.chain.as_ref().map(|chain| chain.describe(&harm)));
+        let story = fault.chain.as_ref().map(|chain| chain.describe(&harm(attempt.request, chain)));
+        evidence.splice(..0, story);
         blame = fault;
     }
 
@@ -245,7 +241,11 @@ fn conclude(
 
     let id = facts.specific_cause(blame.cause);
     evidence.append(&mut blame.evidence);
-    add_facts(facts, blame.holdup(), &mut evidence);
+
+    // The way of an attempt that was refused at once would read as that of the whole request.
+    if !attempt.is_of_several() || facts.error.is_none() || read.duration_ns >= LONG_NS {
+        add_facts(facts, blame.holdup(), &mut evidence);
+    }
     if id == Cause::Unknown {
         evidence.clear();
     }
@@ -263,6 +263,17 @@ fn conclude(
         hot_region: blame.hot_region.filter(|_| timelines.has_several_regions()),
         ..blame
     }
+}
+
+/// Names what a chain ends with. A request that was waiting already only ended after its last link.
+fn harm(request: &Attribution, chain: &Chain) -> String {
+    let noun = if request.facts.is_write() { "write" } else { "read" };
+    if request.facts.error.is_some() && !request.facts.is_cancelled() {
+        return format!("this failed {noun}");
+    }
+
+    let was_waiting = chain.effects.last().is_some_and(|it| request.start_ns < it.period.start);
+    format!("{}this slow {noun}", if was_waiting { "the end of " } else { "" })
 }
 
 /// Returns where the time of an attempt went, and how it ended.

@@ -54,6 +54,8 @@ pub(crate) struct CauseTotals {
     refusals: BTreeMap<String, u64>,
     /// Their highest latency, in nanoseconds.
     pub(crate) max_ns: u64,
+    /// The most that a request with another main cause lost to this one, in nanoseconds.
+    max_shared_ns: u64,
     pub(crate) traces: Vec<TraceId>,
     pub(crate) tail: TailTest,
     pub(super) chains: Chains,
@@ -140,7 +142,7 @@ impl CauseTotals {
         excess_ns: u64,
     ) {
         self.shared += 1;
-        self.max_ns = self.max_ns.max(excess_ns);
+        self.max_shared_ns = self.max_shared_ns.max(excess_ns);
         self.bursts.add(explanation.wait_in(read));
         self.add_time(read, explanation, excess_ns);
 
@@ -276,6 +278,7 @@ impl CauseTotals {
         self.excess_ns = self.excess_ns.saturating_add(other.excess_ns);
         self.failed_excess_ns = self.failed_excess_ns.saturating_add(other.failed_excess_ns);
         self.max_ns = self.max_ns.max(other.max_ns);
+        self.max_shared_ns = self.max_shared_ns.max(other.max_shared_ns);
         for (voter, count) in &other.awaited {
             *self.awaited.entry(*voter).or_default() += count;
         }
@@ -322,6 +325,11 @@ impl CauseTotals {
         let all_ns = self.regions.values().fold(0, |sum: u64, ns| sum.saturating_add(*ns));
         let (region, ns) = self.regions.iter().max_by_key(|(_, ns)| **ns)?;
         (*ns > all_ns.max(self.excess_ns) / 2).then_some(*region)
+    }
+
+    /// Returns the longest time that it took of any request, in nanoseconds.
+    pub(super) fn longest_ns(&self) -> u64 {
+        self.max_ns.max(self.max_shared_ns)
     }
 
     /// Whether the cause is more than the ordinary latency tail.

@@ -217,13 +217,14 @@ fn is_only_held(episode: &Episode) -> bool {
 fn split_tiny(episodes: Vec<CountedFault<'_>>) -> (Vec<CountedFault<'_>>, Vec<CountedFault<'_>>) {
     let all = || episodes.iter().map(|it| &it.episode.totals);
     let least_excess_ns = all().map(|it| it.excess_ns).max().unwrap_or(0) / TINY_EXCESS_DIVISOR;
-    let least_latency_ns = all().map(|it| it.max_ns).max().unwrap_or(0) / TINY_LATENCY_DIVISOR;
+    let least_latency_ns =
+        all().map(|it| it.longest_ns()).max().unwrap_or(0) / TINY_LATENCY_DIVISOR;
 
     let (mut large, mut tiny): (Vec<_>, Vec<_>) = episodes.into_iter().partition(|it| {
         let totals = &it.episode.totals;
         totals.failed > 0
             || totals.excess_ns >= least_excess_ns
-            || totals.max_ns >= least_latency_ns
+            || totals.longest_ns() >= least_latency_ns
     });
 
     // A fault may delay writes for long and reads only a little, or the reverse.

@@ -217,6 +217,26 @@ impl<'a> FindingFault<'a> {
     }
 }
 
+/// Counts the requests of a finding. `counted` has those whose main cause it is.
+fn extent(counted: &str, totals: &CauseTotals) -> String {
+    let shared = format!("a smaller part of {}", count(totals.shared, "other request"));
+    if totals.count == 0 {
+        return format!("{shared}; max {}", write_duration(totals.longest_ns()));
+    }
+
+    let mut line = counted.to_owned();
+    for (number, outcome) in [(totals.failed, "failed"), (totals.unfinished, "unfinished")] {
+        if number > 0 {
+            line += &format!(", {number} {outcome}");
+        }
+    }
+    line += &format!("; max {}", write_duration(totals.max_ns));
+    if totals.shared > 0 {
+        line += &format!("; {shared}");
+    }
+    line
+}
+
 /// Returns the finding on a fault. In its harm, a failed request counts as at least `failure_ns` nanoseconds.
 fn finding(
     fault: FindingFault<'_>,
@@ -226,7 +246,8 @@ fn finding(
 ) -> Option<Finding> {
     let FindingFault { cause, mut parts, cut_links } = fault;
     let key = CauseKey::traced(cause);
-    let counted = parts.iter().map(|it| count(it.totals.count + it.totals.shared, it.noun));
+    let counted =
+        parts.iter().filter(|it| it.totals.count > 0).map(|it| count(it.totals.count, it.noun));
     let counted = counted.collect::<Vec<_>>().join(" and ");
 
     // The chain is that of the reads if they have one.
@@ -300,7 +321,7 @@ fn finding(
 
     finding.impact.novelty = novelty(key, &parts);
     finding.impact.excess_ns = totals.excess_ns;
-    finding.impact.max_ns = totals.max_ns;
+    finding.impact.max_ns = if totals.count > 0 { totals.max_ns } else { totals.longest_ns() };
 
     // A client that cancels a request has not been failed.
     let failures = if cause == Cause::Cancelled { 0 } else { totals.failed };
@@ -317,15 +338,7 @@ fn finding(
     finding.impact.counts =
         Counts { slow_with: totals.count, slow, others_with: 0, others: all.saturating_sub(slow) };
 
-    let failed =
-        if totals.failed > 0 { format!(", {} failed", totals.failed) } else { String::new() };
-    let unfinished = if totals.unfinished > 0 {
-        format!(", {} unfinished", totals.unfinished)
-    } else {
-        String::new()
-    };
-    finding.evidence =
-        vec![format!("{counted}{failed}{unfinished}; max {}", write_duration(totals.max_ns))];
+    finding.evidence = vec![extent(&counted, &totals)];
     finding.evidence.extend(chain);
     finding.evidence.extend(
         finding
