@@ -61,6 +61,7 @@ pub(super) struct Served {
 }
 
 /// The outcome of a task.
+#[expect(clippy::large_enum_variant, reason = "it is matched at once, and never stored")]
 enum AttemptProgress {
     Done(Result<Served, Error>),
     Routed(WaitingReceiver),
