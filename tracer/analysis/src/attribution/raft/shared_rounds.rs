@@ -21,14 +21,26 @@ impl SharedRounds {
         }
     }
 
-    /// Returns a phrase such as "100 reads shared 5 ReadIndex rounds", or `None` if no read shared one.
+    /// Returns a phrase such as "100 reads shared 5 ReadIndex rounds", or `None` for fewer than two such reads.
     pub fn describe(&self) -> Option<String> {
         let rounds = match (self.reads, self.first_reads) {
-            (0, _) => return None,
+            // The trace of one read, fetched alone, does not have the others of its round.
+            (0 | 1, _) => return None,
             // A selection of reads may lack the first of their round.
             (_, 0) => "the ReadIndex round of an earlier read".to_owned(),
             (_, rounds) => count(rounds, "ReadIndex round"),
         };
         Some(format!("{} shared {rounds}", count(self.reads, "read")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_read_alone_shares_nothing() {
+        assert_eq!(SharedRounds { reads: 1, first_reads: 1 }.describe(), None);
+        assert!(SharedRounds { reads: 2, first_reads: 1 }.describe().is_some());
     }
 }
