@@ -108,16 +108,17 @@ test("nothing is saved while a field holds a text that was refused", async () =>
   const { page, path } = await open("refused");
   const before = readFileSync(path, "utf8");
   await checkbox(page, "reply").click();
-  await page.locator('.box[aria-label="append"]').click();
-  await page.getByLabel("Quote").fill("this is not in the function");
-  await page.getByLabel("Label").focus();
+  await settled(page);
+  await page.locator(".recipe summary").click();
+  await page.getByLabel("TOML").fill("root = ");
+  await page.getByLabel("TOML").blur();
   await page.waitForSelector("[role=alert]");
 
   await button(page, "Save").click();
   await page.waitForSelector("text=Nothing was saved");
   assert.equal(readFileSync(path, "utf8"), before);
 
-  await page.getByLabel("Quote").press("Escape");
+  await page.getByLabel("TOML").press("Escape");
   await button(page, "Save").click();
   await page.waitForSelector("text=is saved; its picture");
 });
